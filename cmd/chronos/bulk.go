@@ -65,6 +65,7 @@ type batch struct {
 	query   url.Values
 	matched count
 	counts  runCounts
+	phases  *phases // set by cancel
 
 	needBackfill, replaced int // see batchResult
 }
@@ -127,6 +128,8 @@ type batchResult struct {
 	NeedBackfill int `json:"need_backfill,omitempty"`
 	// Replaced is how many further runs redrive leaves out, because newer triggers have replaced them.
 	Replaced int `json:"replaced,omitempty"`
+	// Phases is set by cancel.
+	Phases *phases `json:"phases,omitempty"`
 	// Unsuccessful is set by redrive --wait.
 	Unsuccessful *int `json:"unsuccessful,omitempty"`
 }
@@ -137,7 +140,7 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced})
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced, Phases: b.phases})
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err

@@ -19,10 +19,14 @@ func (c *command) cancelCommand() *cobra.Command {
 IDs of executions are in "chronos runs --verbose".
 
 A waiting run ends at once. A running one is asked to stop, and ends when its
-handler returns. The schedule goes on; "chronos pause" stops it.`,
+handler returns. The schedule goes on; "chronos pause" stops it.
+
+Pending runs include those that are booked for later, and those that sleep.
+--dry-run counts them, and --due leaves them alone.`,
 		Example: `  chronos cancel orders:0d5c2e6f0b1f8000-7k2m
   chronos cancel reminders --all --group order/17
-  chronos cancel import --all --status pending --dry-run`,
+  chronos cancel import --all --dry-run
+  chronos cancel import --all --due`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := b.check(args); err != nil {
@@ -46,6 +50,7 @@ handler returns. The schedule goes on; "chronos pause" stops it.`,
 		},
 	}
 	b.addTo(cmd, unfinishedStatuses, "only runs with this `STATUS`: pending or running")
+	cmd.Flags().BoolVar(&b.due, "due", false, "only the backlog: runs whose time has come, and that still wait")
 	return cmd
 }
 
@@ -85,21 +90,41 @@ func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
 		return err
 	}
 	n := selected.counts
+	if selected.phases, err = a.countPhases(ctx, selected.query); err != nil {
+		return err
+	}
 	if b.dryRun {
-		return c.preview(ctx, a, selected, []string{unfinishedText(n, a.programStopped)})
+		return c.preview(ctx, a, selected, cancelSummary(selected, a.programStopped))
 	}
 	changed, err := a.cancelBatch(ctx, selected, query)
 	switch {
 	case err != nil:
 		return err
 	case c.json:
-		return c.printJSON(batchResult{Matched: selected.matched.N, Changed: changed})
+		return c.printJSON(batchResult{Matched: selected.matched.N, Changed: changed, Phases: selected.phases})
 	case selected.matched.N == 0:
 		return c.say("%s", emptyListText("no unfinished run", b.cmd, args))
 	case n.Running.N > 0:
-		return c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(count{N: changed}))
+		err = c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(count{N: changed}))
+	default:
+		err = c.say("%s canceled.", runsAre(count{N: changed}))
 	}
-	return c.say("%s canceled.", runsAre(count{N: changed}))
+	if err != nil || !selected.phases.hasLater() {
+		return err
+	}
+	return c.printBelow([]string{selected.phases.waitingText()})
+}
+
+// cancelSummary returns the lines of a dry run.
+func cancelSummary(b batch, programStopped bool) []string {
+	lines := []string{unfinishedText(b.counts, programStopped)}
+	if b.phases != nil {
+		lines = append(lines, b.phases.waitingText())
+	}
+	if b.phases.hasLater() && b.phases.Due > 0 {
+		lines = append(lines, "to cancel only the due ones, add --due")
+	}
+	return lines
 }
 
 // cancelBatch cancels the runs that a query has selected, and returns how many have changed.

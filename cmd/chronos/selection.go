@@ -32,10 +32,11 @@ type selection struct {
 	statuses, labels         []string
 	group, key, since, until string
 	errorLike, errorPart     string
+	due                      bool // only cancel has this flag
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part"}
+var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -81,6 +82,11 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		if f.value != "" && f.param != "" {
 			query.Set(f.param, f.value)
 		}
+	}
+	if s.due {
+		query.Set("phase", "due")
+	} else if s.cmd.Flags().Changed("due") {
+		return nil, usageError("--due=false selects nothing; leave it out")
 	}
 	if err := kindQuery(s.cmd, query, s.kind); err != nil {
 		return nil, err
