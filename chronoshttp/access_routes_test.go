@@ -32,7 +32,7 @@ var aimedBodies = map[string][]string{
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
 	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil, "eraseJob": nil, "listPausedGroups": nil, "retryExecutions": nil, "retryExecution": nil,
-	"dismissExecutions": nil, "dismissExecution": nil,
+	"dismissExecutions": nil, "dismissExecution": nil, "listFindings": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,

@@ -1,0 +1,72 @@
+package chronoshttp
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+var findingRoutes = []route{{
+	method: "GET", path: base + "/findings", action: ActionRead, name: "listFindings",
+	doc:    "List what needs a person, most urgent first: about the nodes, and about the jobs that the caller may read",
+	status: http.StatusOK, result: findingsJSON{}, run: listFindings, query: []param{paramSync},
+}}
+
+// findingsJSON is the verdict of the answering node.
+type findingsJSON struct {
+	Items []findingJSON `json:"items" doc:"most urgent first; empty if all is well"`
+}
+
+// findingJSON is something that needs a person.
+type findingJSON struct {
+	Code     string      `json:"code" doc:"what it is about, such as hung or failing; codes are stable, and later releases may add some"`
+	Severity string      `json:"severity" doc:"critical or warning"`
+	Subject  subjectJSON `json:"subject" doc:"each field is set if it applies"`
+	Since    time.Time   `json:"since" doc:"when it began, or when the answering node first noticed it"`
+	Text     string      `json:"text" doc:"what is wrong, in one sentence"`
+	Repair   string      `json:"repair" doc:"what to do"`
+	Error    string      `json:"error,omitempty" doc:"the beginning of the handler's error"`
+}
+
+// subjectJSON is what a finding is about.
+type subjectJSON struct {
+	Node      string `json:"node,omitempty" doc:"the name of a node"`
+	Kind      string `json:"kind,omitempty" doc:"a kind of work, as /kinds names it"`
+	Job       string `json:"job,omitempty" doc:"the ID of a job"`
+	Group     string `json:"group,omitempty" doc:"a group of that job"`
+	Execution string `json:"execution,omitempty" doc:"the ID of an execution; one of them, if several have the trouble"`
+}
+
+func listFindings(c *call) error {
+	found, err := c.readableFindings()
+	if err != nil {
+		return err
+	}
+	out := findingsJSON{Items: make([]findingJSON, len(found))}
+	for i, f := range found {
+		out.Items[i] = showFinding(f)
+	}
+	return c.send(out)
+}
+
+// readableFindings returns the findings that the caller may see. It asks without a filter if it can, because any
+// filter hides the findings about whole kinds. An Authorize that only refuses certain jobs allows AllJobs, too.
+func (c *call) readableFindings() ([]chronos.Finding, error) {
+	if c.canRead(AllJobs) {
+		found, err := c.sched().Findings(c.ctx)
+		isHidden := func(f chronos.Finding) bool { return f.Subject.Job != "" && !c.canRead(f.Subject.Job) }
+		if !slices.ContainsFunc(found, isHidden) {
+			return found, err
+		}
+	}
+	return c.sched().Findings(c.onlyReadable())
+}
+
+func showFinding(f chronos.Finding) findingJSON {
+	return findingJSON{
+		Code: string(f.Code), Severity: string(f.Severity), Subject: subjectJSON(f.Subject), Since: f.Since,
+		Text: f.Text, Repair: f.Repair, Error: f.Error,
+	}
+}
