@@ -185,6 +185,14 @@ func (s GroupSeries) Removal(r *store.Reader, schedules *schedule.Cache, now tim
 	return &raftfsm.UnscheduleGroup{Job: s.Job, Group: s.Group, Overdue: overdue, BaseDue: old.Due()}, nil
 }
 
+// The results of one job are committed in order, so they get one log entry for each of the planner's. If the planner's
+// entries had more commands, a crowd of groups would fill the nodes, and each further run would pass through a queue
+// at twice the cost. So passes are short while the job has many unfinished runs.
+const (
+	unfinishedRunsMax = 2 * batchMax
+	shortPass         = batchMax / 4
+)
+
 // planGroupFire is planFire for the series of a group, whose due time has come.
 func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
 	s, err := p.series.Group(e.Job, e.Exec, t.now)
@@ -203,6 +211,9 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 		return nil, nil
 	case s.isStopped() || s.hasPausedDue():
 		return s.passOver(r, p.cfg.Schedules, t.now)
+	}
+	if s.ofJob.ActiveGrouped > unfinishedRunsMax {
+		p.passLength = min(p.passLength, shortPass)
 	}
 	t.outageEnd = max(t.outageEnd, min(s.ofJob.ReturnedAt, t.now))
 	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t)
