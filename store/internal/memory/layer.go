@@ -25,8 +25,8 @@ func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
 // IsLarge reports whether the change writes a large value.
 func (c *Change) IsLarge() bool { return valuefile.IsLarge(c.Key, len(c.Value)) }
 
-// itemKinds are the kinds of records that only triggers and the runs of groups change.
-var itemKinds = [][]byte{[]byte("groupschedules/"), []byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
+// itemKinds are the kinds of records that only triggers and the runs of groups have.
+var itemKinds = [][]byte{[]byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
 
 // itemRecordBytes is what a record of these kinds counts toward FlushItemBytes. It also stands for the other
 // records of its trigger.
@@ -63,14 +63,21 @@ func NewLayer(changes []Change, applied *record.Applied) *Layer {
 		}
 	}
 	for _, kind := range itemKinds {
-		from := changes[l.lowerBound(kind):]
-		count := sort.Search(len(from), func(i int) bool { return !bytes.HasPrefix(from[i].Key, kind) })
-		l.ItemBytes += count * itemRecordBytes
+		l.ItemBytes += l.count(kind) * itemRecordBytes
 	}
+	// The runs of groups are a backlog only if they pass through a queue.
+	queuedRuns := min(l.count([]byte("groupschedules/")), l.count([]byte("waiting/")))
+	l.ItemBytes += queuedRuns * itemRecordBytes
 	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key
 	}
 	return l
+}
+
+// count returns how many records of a kind the layer changes.
+func (l *Layer) count(kind []byte) int {
+	from := l.Changes[l.lowerBound(kind):]
+	return sort.Search(len(from), func(i int) bool { return !bytes.HasPrefix(from[i].Key, kind) })
 }
 
 // lowerBound returns the index of the first change whose key is not below key.

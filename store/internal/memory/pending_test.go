@@ -3,6 +3,7 @@ package memory
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
@@ -132,15 +133,20 @@ func TestViewsUseMerged(t *testing.T) {
 }
 
 func TestBacklogIsFlushedSoonerThanCrowd(t *testing.T) {
-	for kind, want := range map[string]bool{"keys/": true, "later/": true, "members/": true, "payloads/": true, "locks/": false, "schedule/": false} {
-		changes := make([]Change, FlushItemBytes/itemRecordBytes+1)
-		for i := range changes {
-			changes[i] = Change{Key: fmt.Appendf(nil, "%s%06d", kind, i), Value: []byte("small")}
+	for kinds, want := range map[string]bool{
+		"keys/": true, "later/": true, "members/": true, "payloads/": true, "groupschedules/ waiting/": true,
+		"locks/": false, "schedule/ waiting/": false, "groupschedules/": false,
+	} {
+		var changes []Change
+		for kind := range strings.FieldsSeq(kinds) {
+			for i := range FlushItemBytes/itemRecordBytes + 1 {
+				changes = append(changes, Change{Key: fmt.Appendf(nil, "%s%06d", kind, i), Value: []byte("small")})
+			}
 		}
 		p := NewPending(nil, nil)
 		p.Add(NewLayer(changes, &record.Applied{}))
 		if p.IsDue() != want || p.CommitMustWait() {
-			t.Errorf("%s: due %v, must wait %v", kind, p.IsDue(), p.CommitMustWait())
+			t.Errorf("%s: due %v, must wait %v", kinds, p.IsDue(), p.CommitMustWait())
 		}
 	}
 }
