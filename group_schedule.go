@@ -48,8 +48,10 @@ func (s *Scheduler) Schedule(ctx context.Context, job, group string, schedule Sc
 	if _, err := s.ScheduleAll(ctx, job, []GroupSchedule[[]byte]{{Group: group, Schedule: schedule, Payload: payload}}); err != nil {
 		return time.Time{}, err
 	}
-	// The schedule is stored, so the call succeeds even if somebody has removed it since.
-	stored, _ := s.ScheduleOf(context.WithoutCancel(ctx), job, group)
+	stored, err := s.ScheduleOf(context.WithoutCancel(ctx), job, group)
+	if err != nil && !errors.Is(err, ErrNotFound) { // somebody may have removed it since
+		return time.Time{}, fmt.Errorf("%w; the schedule is stored, but its next due time is not known", err)
+	}
 	return stored.NextDue, nil
 }
 
