@@ -18,7 +18,10 @@ func (s *scenario) prepared(p Preparation) (*scenario, error) {
 	p.Now = s.now + minute
 	p.IsMember = func(node string) bool { return node == "a" }
 	p.TimeText = short
-	p.DueSinceBackup = func(_ string, _ *store.Job, st *store.Schedule) (*command.Span, int64, error) {
+	p.DueSinceBackup = func(id string, _ *store.Job, st *store.Schedule) (*command.Span, int64, error) {
+		if _, group := store.SplitSeriesID(id); group == "unreadable" {
+			return nil, 0, errors.New("no such zone")
+		}
 		return &command.Span{From: st.NextDue, To: p.Now, Count: 2, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_RESTORE}, p.Now + second, nil
 	}
 	_, err := PrepareRestore(s.t.Context(), out.f.st, p)
@@ -93,5 +96,23 @@ func TestRestoreRefusesDamagedGroupSchedule(t *testing.T) {
 				t.Errorf("damage: %s; carrying on: %v; got %v", name, carriesOn, err)
 			}
 		}
+	}
+}
+
+func TestRestorePausesOnlyTheGroupWhoseScheduleCannotBeRead(t *testing.T) {
+	t.Parallel()
+	p := &player{scenario: newScenario(t, 1)}
+	for _, line := range []string{
+		"node id=a inc=1 room=1", "level to=7", "put job=j", "schedule job=j group=g next=10", "schedule job=j group=unreadable next=10",
+		"fire job=j group=g due=10 next=20 t=10", "fire job=j group=unreadable due=10 next=20",
+	} {
+		p.line(strings.Fields(line))
+	}
+	restored, err := p.prepared(Preparation{})
+	if err = cmp.Or(err, restored.audit()); err != nil {
+		t.Fatal(err)
+	}
+	if _, st := restored.state("j"); st.Paused || st.PausedGroups != 1 {
+		t.Errorf("the job's state is {%v}", st)
 	}
 }

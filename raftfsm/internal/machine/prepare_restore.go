@@ -425,9 +425,8 @@ func (s *restorePreparer) missPassedDueTimes(of series) error {
 	}
 	job := of.job
 	span, next, err := s.dueSinceBackup(store.SeriesID(job.id, of.group), job.record, of.state)
-	if err != nil { // pause the job, or it would run the old due times once its schedule can be read
-		s.summary.Held++ // the number of jobs paused for this reason
-		return s.e.pauseAutomatically(job, fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
+	if err != nil {
+		return s.pauseUnreadable(of, err)
 	}
 	if err := s.e.clearNextDue(of); err != nil {
 		return err
@@ -444,6 +443,19 @@ func (s *restorePreparer) missPassedDueTimes(of series) error {
 	}
 	of.state.Exhausted = next == 0
 	return s.e.setNextDue(of, next)
+}
+
+// pauseUnreadable pauses the job or group of a series, or it would run the old due times once its schedule can be read.
+func (s *restorePreparer) pauseUnreadable(of series, why error) error {
+	s.summary.Held++
+	note := fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", why)
+	if !of.isOfGroup() {
+		return s.e.pauseAutomatically(of.job, note)
+	}
+	if err := s.e.stopGroup(of.job, of.group); err != nil {
+		return err
+	}
+	return s.e.recordGroupPause(of.job, of.group, &store.GroupPause{Actor: chronosActor, Note: note})
 }
 
 // prepareGroupSchedules prepares the schedules of a job's groups, page by page.
