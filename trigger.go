@@ -63,7 +63,7 @@ type TriggerRequest struct {
 	//   - Failed items need no repair any more, so RedriveAll leaves them. They get ReasonReplaced, unless they
 	//     have a reason.
 	//
-	// Query.Key finds an item by each key that it has had.
+	// It leaves the runs of the group's schedule alone. Query.Key finds an item by each key that it has had.
 	Replace bool
 	// MaxDelay limits how far a series of calls with Replace can postpone an item, counted from the first call. It
 	// never moves the item to a time before the one that it already has. Default: no limit.

@@ -160,7 +160,7 @@ func TestGroupScheduleDuringItsJitter(t *testing.T) {
 		},
 		"replace": {
 			"", func(r customers) { r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Replace: true}) },
-			"00:01:00 canceled(replaced), trigger 00:01:01 succeeded",
+			"00:01:00 succeeded, trigger 00:01:01 succeeded",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

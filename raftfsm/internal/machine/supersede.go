@@ -15,9 +15,14 @@ import (
 //   - A member with a checkpoint or a finished step is half done, and is completed.
 //   - A member that has ended without success needs no repair any more. The group has a list of these members, so
 //     that no replacement has to read the ledger.
+//
+// The runs of the group's schedule are no items, so a replacement leaves them alone.
 
 // replaceMember applies the sweep of a replacement to an unfinished member of its group.
 func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec string, x *store.Execution) error {
+	if store.IsGroupRun(x) {
+		return nil
+	}
 	if x.HasCheckpoint && e.follows(sleepingIsNoProgress) {
 		saved, err := e.tx.Checkpoint(job.id, exec)
 		if err != nil {
@@ -109,7 +114,7 @@ func (e *entry) awaitsReplacement(job *jobState, exec string, x *store.Execution
 
 // isSuperseded reports whether a replacement has come after an ended execution, even if its sweep is still on the way.
 func (e *entry) isSuperseded(job *jobState, exec string, x *store.Execution) (bool, error) {
-	if x.Superseded || x.Group == "" {
+	if x.Superseded || x.Group == "" || store.IsGroupRun(x) {
 		return x.Superseded, nil
 	}
 	position := x.GroupPosition // 0 if it never joined
@@ -170,6 +175,9 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 		return fmt.Errorf("execution %s:%s is not unsuccessful or %w", job.id, exec, errNoRecord)
 	}
 	e.countWork(x)
+	if store.IsGroupRun(x) {
+		return nil
+	}
 	e.markSuperseded(job, x)
 	if err := e.unlistUnsuccessful(job, exec, x); err != nil {
 		return err
