@@ -105,3 +105,18 @@ func (e *entry) waitForJitter(job *jobState, g groupState, exec string, x *store
 	}
 	return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 }
+
+// endJitterBefore lets a run start at once if an item of its group would otherwise wait for its jitter.
+func (e *entry) endJitterBefore(job *jobState, g groupState, next *store.Execution) error {
+	if job.state.GroupSchedules == 0 || store.IsGroupRun(next) || g.Active == g.Running {
+		return nil
+	}
+	run, err := e.firstMember(g, store.ActiveList)
+	if err != nil || run.x.Wait != waitsForReadyTime || !e.waitsForJitter(run.x) {
+		return err
+	}
+	if err := e.stopWaiting(job, run.exec, run.x); err != nil {
+		return err
+	}
+	return e.waitForReadyTime(job, run.exec, run.x, e.now)
+}

@@ -430,7 +430,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 		return err
 	}
 	if !e.groupLetsStart(job, g, next.x, g.Active) {
-		return nil
+		return e.endJitterBefore(job, g, next.x)
 	}
 	if g.RateAllowsAt != never && list == store.LineList && e.lostItsNode(next.x) { // the node's cleanup has found no contender
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepLostNode}, &store.GroupSweep{})
