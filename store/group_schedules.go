@@ -111,6 +111,7 @@ func UpdatePauseEnd(g *GroupSchedule, ofJob *Schedule, now int64) {
 	if g.JobPausedThrough != ofJob.PausedThrough {
 		g.JobPausedThrough = ofJob.PausedThrough
 		g.PausedThrough = max(g.PausedThrough, ofJob.PausedThrough)
+		g.FirstSkipped = 0
 	}
 	// The first due time after a pause is at least a fixed delay later.
 	isBeyondPause := g.State.NextDue == 0 || g.State.NextDue > g.PausedThrough+g.Timing.FixedDelay

@@ -164,15 +164,43 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	if err != nil {
 		return nil, err
 	}
-	const startOver = true
-	due, err := dueTimesIn(r, schedules).AfterPut(s.ID(), definitionOf(t, s.policies), old, startOver, now)
-	if due.Missed != nil {
-		passed = append(passed, due.Missed)
-	}
-	return &raftfsm.ScheduleGroup{
-		Job: s.Job, Group: s.Group, Timing: t, NextDue: due.Next, Passed: passed, PausedThrough: s.Record.GetPausedThrough(),
+	edit := &raftfsm.ScheduleGroup{
+		Job: s.Job, Group: s.Group, Timing: t, Passed: passed, PausedThrough: s.Record.GetPausedThrough(),
 		BaseGeneration: old.Job.GetGeneration(), BaseVersion: old.Job.GetVersion(), BaseDue: s.Record.GetState().GetNextDue(),
-	}, err
+	}
+	times := dueTimesIn(r, schedules)
+	def := definitionOf(t, s.policies)
+	var due DueAfterPut
+	if s.Paused() && s.Record.GetFirstSkipped() != 0 && times.IsMove(s.ID(), def, old) {
+		due, edit.FirstSkipped, err = s.moveDuringPause(times, old, t, now)
+	} else {
+		const startOver = true
+		due, err = times.AfterPut(s.ID(), def, old, startOver, now)
+	}
+	edit.NextDue = due.Next
+	if due.Missed != nil {
+		edit.Passed = append(edit.Passed, due.Missed)
+	}
+	return edit, err
+}
+
+// moveDuringPause moves a series from where its pause has stopped it, as that of a job moves. So a local time that was
+// skipped in the old zone can still run in the new one.
+func (s GroupSeries) moveDuringPause(times *DueTimes, old StoredJob, t *store.Timing, now time.Time) (due DueAfterPut, firstSkipped int64, err error) {
+	sched, err := times.Schedules.Get(t.Schedule, s.ID())
+	if err != nil {
+		return due, 0, err
+	}
+	through := s.pausedThrough(now.UnixNano())
+	unrecorded := s.unrecordedUpTo(times, old, time.Unix(0, through))
+	old.State.PausedDue = s.Record.FirstSkipped
+	due, err = times.dueAfterMove(s.ID(), sched, old, now)
+	due.Missed = unrecorded
+	if due.Next != 0 && due.Next <= through {
+		firstSkipped = due.Next
+		due.Next = nextAfter(sched, through)
+	}
+	return due, firstSkipped, err
 }
 
 // Removal returns the command that removes the schedule.

@@ -329,6 +329,51 @@ func TestTriggerRunsAGroupScheduleNow(t *testing.T) {
 	})
 }
 
+func TestTriggerDoesNotWaitForTheJitterOfItsGroup(t *testing.T) {
+	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
+		r.schedule(chronos.Cron("1 * * * *").Jitter(30*time.Minute), "a", "b")
+		r.AdvanceTo("00:01:01")
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Payload: []byte("now")})
+		r.AdvanceTo("00:01:02")
+		r.wantCalls("00:01:01 a", "00:01:01 now")
+	})
+}
+
+func TestReplaceLeavesTheRunsOfASchedule(t *testing.T) {
+	failRuns := func(_ context.Context, x chronos.Execution) error {
+		if x.Origin == chronos.OriginSchedule {
+			return chronos.RetryAfter(10*time.Second, rig.ErrBoom)
+		}
+		return nil
+	}
+	withCustomers(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 2}}, failRuns, func(r customers) {
+		r.schedule(eachMinute, "a")
+		for _, at := range []string{"00:01:01", "00:01:02", "00:01:20"} {
+			r.AdvanceTo(at)
+			r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Payload: []byte("of " + at), Replace: true})
+		}
+		r.AdvanceTo("00:01:30")
+		r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job"})))
+		r.AdvanceTo("00:01:35")
+		r.wantCalls("00:01:00 a", "00:01:10 a", "00:01:10 of 00:01:02", "00:01:20 of 00:01:20", "00:01:30 a")
+	})
+}
+
+func TestGroupScheduleMovesWestDuringItsPause(t *testing.T) {
+	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
+		moveTo := func(zone string) { r.schedule(chronos.Cron("1,3 0 * * *").In(rig.Zone(zone)), "a") }
+		moveTo("UTC")
+		r.AdvanceTo("00:02:00")
+		r.Must(r.PauseGroup(r.Ctx, "job", "a", ""))
+		r.AdvanceTo("00:04:00")
+		moveTo("Europe/Berlin")
+		moveTo("Atlantic/Azores")
+		r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		r.AdvanceTo("01:04:00")
+		r.wantCalls("00:01:00 a", "01:03:00 a")
+	})
+}
+
 func TestGroupScheduleRemovedByItsHandler(t *testing.T) {
 	var s *chronos.Scheduler
 	h := func(ctx context.Context, x chronos.Execution) error {

@@ -68,11 +68,8 @@ func (w *twins) editSchedule() {
 	w.set(drawn(w, chronos.Every(40*time.Minute), chronos.After(50*time.Minute), chronos.At(soon), w.unzoned.Until(soon)))
 }
 
-// move changes the zone, but not during a pause: a group has then skipped local times that a job has yet to handle.
+// move changes the zone.
 func (w *twins) move() {
-	if w.paused {
-		return
-	}
 	w.set(w.unzoned.In(rig.Zone(drawn(w, "Europe/Berlin", "America/New_York", "Asia/Tokyo"))))
 }
 

@@ -1913,6 +1913,7 @@ type ScheduleGroup struct {
 	BaseVersion    uint64  `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
 	BaseDue        int64   `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
 	PausedThrough  int64   `protobuf:"varint,10,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // as in Fire
+	FirstSkipped   int64   `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`    // that of the GroupSchedule, in the new zone
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2013,6 +2014,13 @@ func (x *ScheduleGroup) GetBaseDue() int64 {
 func (x *ScheduleGroup) GetPausedThrough() int64 {
 	if x != nil {
 		return x.PausedThrough
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetFirstSkipped() int64 {
+	if x != nil {
+		return x.FirstSkipped
 	}
 	return 0
 }
@@ -5547,7 +5555,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xde\x02\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\x83\x03\n" +
 	"\rScheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
@@ -5559,7 +5567,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fbase_version\x18\b \x01(\x04R\vbaseVersion\x12\x19\n" +
 	"\bbase_due\x18\t \x01(\x03R\abaseDue\x12%\n" +
 	"\x0epaused_through\x18\n" +
-	" \x01(\x03R\rpausedThrough\"\x88\x01\n" +
+	" \x01(\x03R\rpausedThrough\x12#\n" +
+	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\"\x88\x01\n" +
 	"\x0fUnscheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +

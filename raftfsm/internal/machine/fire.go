@@ -25,6 +25,9 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 		return res, err
 	}
 	s.leavePause(c.PausedThrough)
+	if err := e.noteFirstSkipped(s); err != nil {
+		return nil, err
+	}
 	if err := e.clearNextDue(s); err != nil {
 		return nil, err
 	}

@@ -11,11 +11,26 @@ import (
 
 // isStopped reports whether the due times of a group's series get no runs at present.
 func (e *entry) isStopped(s series) (bool, error) {
-	if s.job.state.Paused || s.reachedMaxRuns() {
-		return true, nil
-	}
+	paused, err := e.isPaused(s)
+	return paused || s.reachedMaxRuns(), err
+}
+
+// isPaused reports whether the group of a series, or its job, is paused.
+func (e *entry) isPaused(s series) (bool, error) {
 	pause, err := e.groupPause(s.job, s.group)
-	return pause != nil, err
+	return pause != nil || s.job.state.Paused, err
+}
+
+// noteFirstSkipped remembers where a pause has stopped a group's series, because a move to another zone continues there.
+func (e *entry) noteFirstSkipped(s series) error {
+	if !s.isOfGroup() || s.record.FirstSkipped != never {
+		return nil
+	}
+	paused, err := e.isPaused(s)
+	if paused {
+		s.record.FirstSkipped = s.state.NextDue
+	}
+	return err
 }
 
 // noteIfReturned has the planner take up the schedules of groups again, if an edit has ended their job's retirement.
@@ -43,6 +58,7 @@ func (e *entry) noteGroupResumed(job *jobState, group string) error {
 	g, err := e.loadGroupSchedule(job, group)
 	if g != nil {
 		g.PausedThrough = e.now - 1
+		g.FirstSkipped = never
 	}
 	return err
 }

@@ -121,6 +121,7 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 		s = e.beginSeries(s)
 	}
 	s.record.Version++
+	s.record.FirstSkipped = c.FirstSkipped
 	s.record.Timing = &store.Timing{Schedule: c.Timing.Schedule, FixedDelay: c.Timing.FixedDelay, Until: c.Timing.Until, Since: e.now}
 	e.eff.Scheduled = append(e.eff.Scheduled, command.Scheduled{Job: s.job.id, Group: s.group, At: e.now})
 	s.leavePause(c.PausedThrough)

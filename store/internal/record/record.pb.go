@@ -2283,6 +2283,7 @@ type GroupSchedule struct {
 	PausedThrough    int64     `protobuf:"varint,8,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`            // due times up to this were in a pause that has ended; 0 = none of them is left
 	JobPausedThrough int64     `protobuf:"varint,9,opt,name=job_paused_through,json=jobPausedThrough,proto3" json:"job_paused_through,omitempty"` // the job's paused_through, when this record was written
 	LastResult       string    `protobuf:"bytes,10,opt,name=last_result,json=lastResult,proto3" json:"last_result,omitempty"`                     // key of the group's execution that has run and ended last
+	FirstSkipped     int64     `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`              // the first due time that the present pause has skipped, 0 if there is none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -2385,6 +2386,13 @@ func (x *GroupSchedule) GetLastResult() string {
 		return x.LastResult
 	}
 	return ""
+}
+
+func (x *GroupSchedule) GetFirstSkipped() int64 {
+	if x != nil {
+		return x.FirstSkipped
+	}
+	return 0
 }
 
 // Timing says when a group is due. The first three fields are as in a Definition.
@@ -8039,7 +8047,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroups\x12 \n" +
 	"\vreturned_at\x18\xf3\x01 \x01(\x03R\n" +
 	"returnedAt\x12.\n" +
-	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailuresJ\x04\bF\x10G\"\x91\x03\n" +
+	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailuresJ\x04\bF\x10G\"\xb6\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8053,7 +8061,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x12job_paused_through\x18\t \x01(\x03R\x10jobPausedThrough\x12\x1f\n" +
 	"\vlast_result\x18\n" +
 	" \x01(\tR\n" +
-	"lastResult\"q\n" +
+	"lastResult\x12#\n" +
+	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\"q\n" +
 	"\x06Timing\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x1f\n" +
 	"\vfixed_delay\x18\x02 \x01(\x03R\n" +

@@ -1513,6 +1513,11 @@ func (m *GroupSchedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FirstSkipped != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FirstSkipped))
+		i--
+		dAtA[i] = 0x58
+	}
 	if len(m.LastResult) > 0 {
 		i -= len(m.LastResult)
 		copy(dAtA[i:], m.LastResult)
@@ -7090,6 +7095,9 @@ func (m *GroupSchedule) SizeVT() (n int) {
 	l = len(m.LastResult)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.FirstSkipped != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FirstSkipped))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13348,6 +13356,25 @@ func (m *GroupSchedule) UnmarshalVT(dAtA []byte) error {
 			}
 			m.LastResult = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FirstSkipped", wireType)
+			}
+			m.FirstSkipped = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FirstSkipped |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
