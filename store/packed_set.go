@@ -150,22 +150,32 @@ func (r records) eachInSet(set setID, from []byte, fn func(entry []byte) (bool, 
 // eachInSetBelow calls fn with the entries of a set that are lower than below, in descending order, until it
 // returns false. They are valid within fn only.
 func (r *Reader) eachInSetBelow(set setID, below []byte, fn func(entry []byte) bool) error {
-	start, err := r.pageKeyOf(set, below)
-	if start == nil {
-		return err
-	}
 	var list entryList
-	return r.ScanReverse(set.prefix(), start, func(key []byte, decode func(Message) error) (bool, error) {
-		list.reset()
-		if err := list.addDecoded(key, decode); err != nil {
-			return false, err
-		}
+	passPage := func() (goesOn bool) {
 		for _, entry := range slices.Backward(list.entries[:list.countBelow(below)]) {
 			if !fn(entry) {
-				return false, nil
+				return false
 			}
 		}
-		return true, nil
+		return true
+	}
+	// The last page is looked up, because it changes often, and a scan would pass each of its old versions.
+	last, err := read[record.IndexPage](r.src, set.lastPageKey())
+	if last == nil {
+		return err
+	}
+	start := set.pageKey(last.Above)
+	if bytes.Compare(below, last.Above) > 0 {
+		if err := list.addPage(set.lastPageKey(), last.Entries); err != nil || !passPage() || len(last.Above) == 0 {
+			return err
+		}
+	} else if start, err = r.pageKeyOf(set, below); start == nil {
+		return err
+	}
+	return r.ScanReverse(set.prefix(), start, func(key []byte, decode func(Message) error) (bool, error) {
+		list.reset()
+		err := list.addDecoded(key, decode)
+		return err == nil && passPage(), err
 	})
 }
 
