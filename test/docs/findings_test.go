@@ -1,0 +1,21 @@
+package docs_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos/internal/findings"
+)
+
+func TestDocsExplainEachFinding(t *testing.T) {
+	page, err := os.ReadFile("docs/findings.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, code := range findings.Codes {
+		if !strings.Contains(string(page), "`"+string(code)+"`") {
+			t.Errorf("docs/findings.md lacks %s", code)
+		}
+	}
+}
