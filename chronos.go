@@ -489,6 +489,7 @@ func (s *Scheduler) endRun() {
 	s.stopTimer.EndRun()
 	close(s.runDone)
 	s.cancelRun = nil
+	s.findingsLog.LookSoon()
 }
 
 // startLimit is how long New waits, without a cluster, until its own log accepts the node.

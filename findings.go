@@ -86,7 +86,8 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.Trouble = s.trouble()
 	n.Overdue, n.OverdueJobs = s.overdueJobs.Overdue()
 	sessions := s.agent.Sessions()
-	if n.IdleSince = idleSince(sessions); !n.IdleSince.IsZero() {
+	if since := idleSince(sessions); !since.IsZero() && !s.isInRun() { // a drain may take long
+		n.IdleSince = since
 		n.NextDue, _ = s.planner.NextDue()
 	}
 	if b := s.backupStatus(); b != nil {

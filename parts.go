@@ -39,7 +39,7 @@ func (s *Scheduler) makeParts() {
 	}
 	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
-	s.finder = &findings.Finder{View: s.view, Now: s.now, Node: s.nodeFacts}
+	s.finder = findings.NewFinder(s.view, s.now, s.nodeFacts)
 	say := func(level slog.Level, message string, args ...any) { s.eventLog.Say(true, level, message, args...) }
 	s.findingsLog = findings.NewWatcher(s.finder, say, s.options.hooks.Process == nil)
 }

@@ -167,11 +167,16 @@ func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member
 	return member && (raft.Leader || (raft.LeaderID != "" && s.agent.Alive()))
 }
 
+// isInRun reports whether Run has been called, and has not returned.
+func (s *Scheduler) isInRun() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cancelRun != nil
+}
+
 // Status returns the state of this scheduler. It never fails, even after Close.
 func (s *Scheduler) Status() NodeStatus {
-	s.mu.Lock()
-	running := s.cancelRun != nil
-	s.mu.Unlock()
+	running := s.isInRun()
 	raft := s.node.Status()
 	sessions := s.agent.Sessions()
 	applied := s.node.Store().Applied()

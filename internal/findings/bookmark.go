@@ -1,5 +1,10 @@
 package findings
 
+import (
+	"cmp"
+	"slices"
+)
+
 // A list has entries that may be in trouble, such as the paused jobs.
 type list struct {
 	name string
@@ -16,45 +21,53 @@ type visitor func(key string, isHarmless bool) bool
 // the entries that were in trouble, and a further part. So harmless entries can delay a finding, but not hide it.
 type bookmark struct {
 	next     string // where the further part begins; "" is right after the beginning
-	troubled []string
+	troubled []lead
+}
+
+// A lead is an entry of a list that has begun a finding or a tally.
+type lead struct {
+	key     string
+	subject Subject
 }
 
 // walk checks a list, or three bounded parts of it.
 func (l *look) walk(all list) {
 	w := &walker{look: l, list: all}
-	endOfBeginning := w.checkFrom("")
-	mark := l.finder.bookmarkOf(all.name)
-	if endOfBeginning == "" {
-		*mark = bookmark{troubled: w.remembered()} // the list may be long at the next look
-		return
+	next := w.checkFrom("")
+	if next != "" {
+		mark := l.finder.bookmarks[all.name]
+		for _, one := range mark.troubled {
+			w.checkEntry(one.key)
+		}
+		next = w.checkFrom(cmp.Or(mark.next, next))
+		l.isCut = true
+		l.hasOverflowed = l.hasOverflowed || len(w.troubled) > rememberedMax
 	}
-	l.isCut = true
-	for _, key := range mark.troubled {
-		w.checkEntry(key)
-	}
-	if mark.next == "" {
-		mark.next = endOfBeginning
-	}
-	mark.next = w.checkFrom(mark.next)
-	mark.troubled = w.remembered()
-	l.hasOverflowed = l.hasOverflowed || len(w.troubled) > rememberedMax
+	l.finder.bookmarks[all.name] = bookmark{next, w.troubled}
 }
 
-func (f *Finder) bookmarkOf(name string) *bookmark {
-	if f.bookmarks == nil {
-		f.bookmarks = map[string]*bookmark{}
+// trimBookmarks bounds the troubles that the next look checks again. It keeps those that are shown, so that a flood of one
+// trouble does not push out another.
+func (l *look) trimBookmarks() {
+	rank := map[Subject]int{}
+	if l.hasOverflowed {
+		for _, f := range verdict(l.found, l.isCut) {
+			rank[Subject{Job: f.Subject.Job, Group: f.Subject.Group}] = -1
+		}
 	}
-	if f.bookmarks[name] == nil {
-		f.bookmarks[name] = &bookmark{}
+	for name, mark := range l.finder.bookmarks {
+		if len(mark.troubled) > rememberedMax {
+			slices.SortStableFunc(mark.troubled, func(a, b lead) int { return rank[a.subject] - rank[b.subject] })
+			l.finder.bookmarks[name] = bookmark{mark.next, slices.Clone(mark.troubled[:rememberedMax])}
+		}
 	}
-	return f.bookmarks[name]
 }
 
 // A walker is one look's way through one list.
 type walker struct {
 	look     *look
 	list     list
-	troubled []string
+	troubled []lead
 }
 
 // checkFrom checks entries until the budget is spent. It returns the first key that it has left, "" at the end of the list.
@@ -76,11 +89,9 @@ func (w *walker) checkFrom(from string) (next string) {
 }
 
 func (w *walker) checkEntry(key string) {
-	leads := w.look.leads
+	known := len(w.look.leads)
 	w.list.check(key)
-	if w.look.leads > leads {
-		w.troubled = append(w.troubled, key)
+	if leads := w.look.leads; len(leads) > known {
+		w.troubled = append(w.troubled, lead{key, leads[len(leads)-1]})
 	}
 }
-
-func (w *walker) remembered() []string { return w.troubled[:min(len(w.troubled), rememberedMax)] }

@@ -36,8 +36,24 @@ func (j *job) needsEachRun() bool { return j.def.Misfire == store.Misfire_MISFIR
 
 // onlyLastRunCounts reports whether a success of the job repairs its earlier runs. The success of an item, or that on
 // another node, says nothing about them.
-func (j *job) onlyLastRunCounts() bool {
-	return j.isScheduled() && !j.needsEachRun() && !j.def.EveryNode && j.def.Parallel == 0
+func (l *look) onlyLastRunCounts(j *job) bool {
+	if !j.isScheduled() || j.needsEachRun() || j.def.EveryNode || j.def.Parallel > 0 || j.state.GroupSchedules > 0 {
+		return false
+	}
+	if j.endsWithItem == nil {
+		isItem := slices.ContainsFunc(j.state.NewestSuccesses, func(key string) bool {
+			x := l.execution(j, key)
+			return x != nil && !x.isPlainRun()
+		})
+		j.endsWithItem = &isItem
+	}
+	return !*j.endsWithItem
+}
+
+// isPlainRun reports whether an execution does the same work as each run of its job's schedule. A success loses its
+// payload, so it counts as a run unless it has a group.
+func (x *execution) isPlainRun() bool {
+	return x.Group == "" && !x.HasPayload && x.Origin != store.Origin_ORIGIN_BACKFILL
 }
 
 func (l *look) checkFailure(x *execution) {
@@ -46,41 +62,57 @@ func (l *look) checkFailure(x *execution) {
 		return
 	}
 	g := l.groupSchedule(x)
-	isPlainRun := x.Group == "" && !x.HasPayload && x.Origin != store.Origin_ORIGIN_BACKFILL
 	switch {
 	case g.GetLastResult() == x.key:
 		l.add(l.lastRunFailed(j.subject(x.Group), x.EndedAt, x))
-	case g.GetLastResult() != "" && !j.needsEachRun():
-	case isPlainRun && j.onlyLastRunCounts():
-	case !l.hasLasted(x.EndedAt, recentFor):
-		l.count(&j.failed, x, x.EndedAt)
+	case g.GetLastResult() != "" && !j.needsEachRun(): // the group has run again
+	case x.isPlainRun() && l.onlyLastRunCounts(j): // checkLastRun decides
+	default:
+		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && l.isMaskedLastRun(j, x.Due) {
+			l.setLastFailedRun(j, x.EndedAt, x)
+		}
+		if !l.hasLasted(x.EndedAt, recentFor) {
+			l.count(&j.failed, x, x.EndedAt)
+		}
 	}
 }
 
-// checkLastRun notes that the last run of a scheduled job has failed, however long ago.
+// isMaskedLastRun reports whether a due time is the newest of a job whose state does not say how its last run has ended.
+func (l *look) isMaskedLastRun(j *job, due int64) bool {
+	return j.isScheduled() && due == j.state.LastDue && !l.onlyLastRunCounts(j)
+}
+
+// checkLastRun notes that the last run of a job with a schedule or Job.Follow has failed, however long ago.
 func (l *look) checkLastRun(j *job) {
-	if !j.isScheduled() || j.state.Failures == 0 {
+	runsByItself := j.isScheduled() || j.def.Follow != nil
+	if !runsByItself || j.state.Failures == 0 {
 		return
 	}
 	at := j.state.LastEnd
 	x := l.newestFailure(j)
 	if x != nil {
-		if x.isSettled() || x.Group != "" || x.Reason == store.Reason_REASON_RESTORE { // checkEnded decides
+		if x.isSettled() || x.Group != "" || x.Reason == store.Reason_REASON_RESTORE {
+			l.checkExecution(x)
 			return
 		}
 		at = x.EndedAt
 	}
+	l.setLastFailedRun(j, at, x)
+}
+
+func (l *look) setLastFailedRun(j *job, at int64, x *execution) {
 	j.lastFailedRun = l.lastRunFailed(j.subject(""), at, x)
-	l.leads++
+	l.noteLead(j.id, "")
 }
 
 // newestFailure returns the newest failed execution since the job's last success, nil if it is not among the newest records.
+// It prefers one without a group.
 func (l *look) newestFailure(j *job) (found *execution) {
 	l.newestExecutions(j, store.KeyFloor(j.state.LastEnd+1), func(x *execution) bool {
-		if x.hasFailed() && x.EndedAt >= j.state.LastSuccess {
+		if x.hasFailed() && x.EndedAt >= j.state.LastSuccess && (found == nil || x.Group == "") {
 			found = x
 		}
-		return found == nil
+		return found == nil || found.Group != ""
 	})
 	return found
 }
@@ -221,7 +253,7 @@ func (l *look) checkDropped(j *job) {
 
 func (l *look) isJudgedByLastRun(p store.Position) bool {
 	j := l.job(p.Job())
-	return j == nil || (isOfSchedule(p) && j.onlyLastRunCounts() && j.state.GroupSchedules == 0 && l.node.RestoredAt.IsZero())
+	return j == nil || (isOfSchedule(p) && l.onlyLastRunCounts(j))
 }
 
 func (l *look) isHarmlessSkip(p store.Position) bool {
@@ -229,12 +261,12 @@ func (l *look) isHarmlessSkip(p store.Position) bool {
 	return j == nil || (isOfSchedule(p) && !j.needsEachRun())
 }
 
-func (l *look) isNoGroupRun(p store.Position) bool {
+func (l *look) isNoLastRun(p store.Position) bool {
 	if !p.MayHaveOrigin(store.Origin_ORIGIN_SCHEDULE) {
 		return true
 	}
 	j := l.job(p.Job())
-	return j == nil || j.state.GroupSchedules == 0
+	return j == nil || (j.state.GroupSchedules == 0 && !l.isMaskedLastRun(j, p.Due()))
 }
 
 func isOfSchedule(p store.Position) bool {

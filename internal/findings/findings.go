@@ -46,22 +46,28 @@ func (f *Finding) identity() identity {
 	return identity{code: f.Code, node: s.Node, kind: s.Kind}
 }
 
-// A Finder finds the troubles of one scheduler. Set its fields before the first call.
+// A Finder finds the troubles of one scheduler.
 type Finder struct {
-	View func(func(*store.Reader) error) error
-	Now  func() time.Time
-	Node func() Node
+	view func(func(*store.Reader) error) error
+	now  func() time.Time
+	node func() Node
 
 	starts startTimes
 
 	mu        sync.Mutex // allows one look at a time, and guards the fields below
-	bookmarks map[string]*bookmark
+	bookmarks map[string]bookmark
+	baselines map[uint32]baseline    // by kind
 	firstSeen map[identity]time.Time // of the findings whose beginning the state does not record
+}
+
+// NewFinder returns a Finder for a scheduler's state, clock and facts.
+func NewFinder(view func(func(*store.Reader) error) error, now func() time.Time, node func() Node) *Finder {
+	return &Finder{view: view, now: now, node: node, bookmarks: map[string]bookmark{}, baselines: map[uint32]baseline{}}
 }
 
 // Find returns the findings, most urgent first. Unless allows is nil, it leaves out all that concerns other jobs.
 func (f *Finder) Find(allows bridge.JobFilter) ([]Finding, error) {
-	l, err := f.look(f.Node(), true)
+	l, err := f.look(f.node(), true)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +87,7 @@ func (f *Finder) look(node Node, atWork bool) (*look, error) {
 	l := newLook(f, node)
 	l.checkNode()
 	if atWork && node.Err == nil { // a stopped scheduler may be unable to read
-		if err := f.View(l.checkWork); err != nil {
+		if err := f.view(l.checkWork); err != nil {
 			return nil, err
 		}
 	}

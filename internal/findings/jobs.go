@@ -42,7 +42,7 @@ func (l *look) checkJob(id string) {
 	if j.state.Paused {
 		l.checkPause(j)
 	} else if j.unfinished() > 0 {
-		l.hasActiveJobs = true
+		l.hasBacklog = l.hasBacklog || j.kind.name == "" || j.kind.Backlog() > 0
 		l.checkUngrouped(j)
 	}
 }

@@ -61,14 +61,21 @@ func (j *journal) update(l *look) {
 	for _, f := range l.found { // a finding that the verdict leaves out has not ended
 		lasts[f.cause()] = true
 	}
-	for _, f := range verdict(l.found, l.isCut) {
+	shown := verdict(l.found, l.isCut)
+	isFlood := map[Code]bool{} // the log has said "and more", and each look may see other findings
+	for _, f := range shown {
 		lasts[f.cause()] = true
-		if f.isLoggedBy(&l.node) {
+		if more := j.entries[f.cause()]; f.Subject == (Subject{}) && more != nil && more.endedAt == 0 {
+			isFlood[f.Code] = l.hasOverflowed
+		}
+	}
+	for _, f := range shown {
+		if f.isLoggedBy(&l.node) && !isFlood[f.Code] {
 			j.begin(f, l)
 		}
 	}
 	for id, e := range j.entries {
-		isUnchecked := e.Subject.Job != "" && (l.node.standsStill() || l.node.Err != nil)
+		isUnchecked := e.Subject.Job != "" && (l.node.standsStill() || l.node.Err != nil || isFlood[e.Code])
 		switch {
 		case !e.isLoggedBy(&l.node), e.endedAt != 0 && l.age(e.endedAt) > relapseWithin:
 			delete(j.entries, id)

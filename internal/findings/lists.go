@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"cmp"
 	"math"
 	"strings"
 
@@ -21,8 +20,6 @@ func (l *look) lists() []list {
 	if !index.GetComplete() { // as below feature level 5
 		return []list{l.allJobs(), l.allExecutions(), l.groups(), l.pausedGroups()}
 	}
-	withSchedules, err := l.r.NextJobWithGroupSchedule("")
-	l.noteRead(err)
 	dayAgo := l.now - int64(recentFor)
 	recent := store.Period{From: dayAgo, To: math.MaxInt64}
 
@@ -32,9 +29,7 @@ func (l *look) lists() []list {
 			return status == store.Status_STATUS_SKIPPED && l.isHarmlessSkip(p)
 		}))
 	}
-	if withSchedules != "" {
-		lists = append(lists, l.ended("old failures", failedStatuses, store.Period{From: math.MinInt64, To: dayAgo}, l.isNoGroupRun))
-	}
+	lists = append(lists, l.ended("old failures", failedStatuses, store.Period{From: math.MinInt64, To: dayAgo}, l.isNoLastRun))
 	if index.Failing > 0 {
 		lists = append(lists, l.jobsWith("failing jobs", store.JobFailing))
 	}
@@ -45,6 +40,8 @@ func (l *look) lists() []list {
 		return lists
 	}
 	lists = append(lists, l.unfinished("attempts", l.r.AssignedCursor), l.unfinished("retries", l.r.RetryingCursor), l.jobsWith("active jobs", store.JobActive))
+	withSchedules, err := l.r.NextJobWithGroupSchedule("")
+	l.noteRead(err)
 	if withSchedules != "" || l.mayHaveOldBacklog() {
 		lists = append(lists, l.groups())
 	}
@@ -141,10 +138,10 @@ func (l *look) pausedGroups() list {
 			if job != next.Job {
 				next.Name = ""
 			}
-			l.noteRead(cmp.Or(err, l.r.GroupPauses(job, next.Name, func(name string, _ *store.GroupPause) bool {
+			l.noteRead(l.r.GroupPauses(job, next.Name, func(name string, _ *store.GroupPause) bool {
 				goesOn = visit(keyOf(store.GroupID{Job: job, Name: name}), false)
 				return goesOn
-			})))
+			}))
 			next = store.GroupID{Job: job + "\x00"}
 		}
 		return nil

@@ -22,18 +22,18 @@ type look struct {
 	jobs    map[string]*job
 	checked map[string]bool // IDs of executions, which several lists may lead to
 
-	hasActiveJobs bool
+	hasBacklog    bool
 	found         []*Finding
 	byIdentity    map[identity]*Finding
-	leads         int   // how many findings and tallies it has begun
-	isCut         bool  // a list was too long to read at once
-	hasOverflowed bool  // a list has more troubles than its bookmark remembers
-	nextChange    int64 // the earliest time at which a rule decides otherwise about the same state; 0 is never
+	leads         []Subject // the job and the group of each finding and tally that it has begun
+	isCut         bool      // a list was too long to read at once
+	hasOverflowed bool      // a list has more troubles than its bookmark remembers
+	nextChange    int64     // the earliest time at which a rule decides otherwise about the same state; 0 is never
 }
 
 func newLook(f *Finder, node Node) *look {
 	return &look{
-		finder: f, node: node, now: f.Now().UnixNano(),
+		finder: f, node: node, now: f.now().UnixNano(),
 		kinds: map[uint32]*kind{}, jobs: map[string]*job{}, checked: map[string]bool{}, byIdentity: map[identity]*Finding{},
 	}
 }
@@ -59,6 +59,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		l.checkPace(k)
 	}
 	l.checkRun()
+	l.trimBookmarks()
 	return l.err
 }
 
@@ -79,7 +80,7 @@ func (l *look) add(f *Finding) {
 	if known == nil {
 		l.byIdentity[f.identity()] = f
 		l.found = append(l.found, f)
-		l.leads++
+		l.noteLead(f.Subject.Job, f.Subject.Group)
 		return
 	}
 	if f.Subject.Execution != known.Subject.Execution {
@@ -89,6 +90,10 @@ func (l *look) add(f *Finding) {
 		f.others = known.others
 		*known = *f
 	}
+}
+
+func (l *look) noteLead(job, group string) {
+	l.leads = append(l.leads, Subject{Job: job, Group: group})
 }
 
 // noteRead accounts for the read of a record, or the start of a scan.
@@ -112,11 +117,12 @@ type job struct {
 	waits             bool           // due work has waited long for capacity
 
 	longRunning, retrying, failed, dropped, leftOut tally
-	failedSinceSuccess                              int // attempts of the executions in retrying
+	failedSinceSuccess                              int   // attempts of the executions in retrying
+	endsWithItem                                    *bool // its newest success is that of an item; nil until it is needed
 	lastFailedRun                                   *Finding
 }
 
-// job reads a job. It returns nil for a deleted job, which nobody can repair.
+// job reads a job. It returns nil for a job that somebody has deleted.
 func (l *look) job(id string) *job {
 	if j, known := l.jobs[id]; known {
 		return j
@@ -124,13 +130,16 @@ func (l *look) job(id string) *job {
 	l.jobs[id] = nil
 	record, err := l.r.Job(id)
 	l.noteRead(err)
-	if record.GetDefinition() == nil || record.Deleted {
+	if record == nil {
 		return nil
 	}
 	state, err := l.r.Schedule(id)
 	l.noteRead(err)
-	if state == nil {
+	if state == nil || (record.Deleted && !state.RemovedByItself) {
 		return nil
+	}
+	if record.Deleted { // by Job.RemoveAfter, so its failures can be redriven
+		record.Definition = &store.Definition{}
 	}
 	record.Definition.Payload = nil // a look keeps thousands of jobs
 	j := &job{id: id, record: record, def: record.Definition, state: state, kind: l.kinds[record.Kind]}
@@ -231,7 +240,7 @@ type tally struct {
 func (l *look) count(t *tally, x *execution, at int64) {
 	if t.count == 0 {
 		t.first = at
-		l.leads++
+		l.noteLead(x.job.id, "")
 	}
 	t.count += int(max(x.RangeCount, 1))
 	t.first = min(t.first, at)

@@ -52,7 +52,7 @@ func (n *Node) hasWarning(code Code) bool {
 	return slices.ContainsFunc(n.Warnings, func(w raftfsm.Warning) bool { return codeOf(w) == code })
 }
 
-func codeOf(w raftfsm.Warning) Code { return Code(strings.ReplaceAll(string(w.Kind), "_", "-")) }
+func codeOf(w raftfsm.Warning) Code { return Code(strings.ReplaceAll(w.Kind, "_", "-")) }
 
 func (l *look) addForNode(node string, code Code, severity Severity, repair, text string) {
 	l.add(&Finding{Code: code, Severity: severity, Subject: Subject{Node: node}, Text: text, Repair: repair})
@@ -91,7 +91,7 @@ func (l *look) checkCluster() {
 	}
 	hasDeadMember := slices.ContainsFunc(n.Members, func(m Member) bool { return m.Expired })
 	for _, w := range n.Warnings {
-		if codeOf(w) == NoSpareVoter && hasDeadMember { // NodeDown says both
+		if (codeOf(w) == NoSpareVoter && hasDeadMember) || (codeOf(w) == NoRoom && n.DiskFull) { // NodeDown and DiskFull say it
 			continue
 		}
 		node := ""
@@ -152,16 +152,16 @@ func (l *look) checkBackups() {
 	}
 }
 
-// checkRun reports that no node is in Run, although there is work. It needs l.hasActiveJobs.
+// checkRun reports that no node is in Run, although there is work. It needs l.hasBacklog.
 func (l *look) checkRun() {
 	n := &l.node
-	hasWork := l.hasActiveJobs || !n.NextDue.IsZero()
+	hasWork := l.hasBacklog || !n.NextDue.IsZero()
 	if n.IdleSince.IsZero() || n.isStale() || !hasWork || !l.hasLasted(n.IdleSince.UnixNano(), notRunningAfter) {
 		return
 	}
 	f := &Finding{Code: NotRunning, Since: n.IdleSince, Repair: "look for the error that Run returned, and call Run again or restart the program"}
 	switch {
-	case l.hasActiveJobs || l.hasLasted(n.NextDue.UnixNano(), 0):
+	case l.hasBacklog || l.hasLasted(n.NextDue.UnixNano(), 0):
 		f.Severity = Critical
 		f.Text = "Work is due, but the program runs no jobs: it has not called Run, or Run has returned."
 	case l.hasLasted(n.IdleSince.UnixNano(), longWait):

@@ -11,6 +11,14 @@ import (
 // history is how far back the activity of a kind goes.
 const history = 7 * 24 * time.Hour
 
+// A baseline is a result of earlierAttempts that rests on more than a day, and so changes slowly.
+type baseline struct {
+	*store.Activity
+	at int64
+}
+
+const baselineKeptFor = 12 * time.Hour
+
 // checkPace reports a kind whose newest attempts take much longer than its earlier ones.
 func (l *look) checkPace(k *kind) {
 	if k.Counts[store.TallyJobs] == 0 {
@@ -50,7 +58,7 @@ func isSlower(recent, earlier *store.Activity) bool {
 func (l *look) newestAttempts(k *kind) (recent *store.Activity, from int64) {
 	recent = &store.Activity{}
 	until := l.now
-	for _, back := range []time.Duration{2 * kinds.RecentMinutes * time.Minute, time.Hour, recentFor} {
+	for _, back := range []time.Duration{2 * kinds.RecentMinutes * time.Minute, time.Hour, 6 * time.Hour, recentFor} {
 		for _, minute := range slices.Backward(l.periods(k, store.ByMinute, l.now-int64(back), until)) {
 			isRecent := minute.Period > store.ByMinute.Period(l.now)-kinds.RecentMinutes
 			if isRecent || attempts(recent) < enoughAttempts {
@@ -69,9 +77,13 @@ func (l *look) newestAttempts(k *kind) (recent *store.Activity, from int64) {
 // earlierAttempts sums up the older half of what a kind has done before a time. So a slowdown does not soon become the
 // measure, even in a young service.
 func (l *look) earlierAttempts(k *kind, before int64) *store.Activity {
+	if known := l.finder.baselines[k.Number]; known.Activity != nil && l.age(known.at).Abs() < baselineKeptFor {
+		return known.Activity
+	}
 	const enoughHours = 4
 	periods := l.periods(k, store.ByHour, l.now-int64(history), before-int64(time.Hour))
-	if len(periods) == 0 || (len(periods) < enoughHours && l.age(periods[0].Period*int64(store.ByHour)) < recentFor) {
+	isOld := len(periods) > 0 && l.age(periods[0].Period*int64(store.ByHour)) >= recentFor
+	if !isOld && len(periods) < enoughHours {
 		periods = l.periods(k, store.ByMinute, l.now-int64(recentFor), before-1)
 	}
 	periods = slices.DeleteFunc(periods, mostHaveFailed) // a refusal is quicker than the work
@@ -80,6 +92,9 @@ func (l *look) earlierAttempts(k *kind, before int64) *store.Activity {
 		if 2*i < len(periods) || attempts(earlier) < enoughAttempts {
 			store.AddActivity(earlier, period)
 		}
+	}
+	if isOld && attempts(earlier) >= enoughAttempts {
+		l.finder.baselines[k.Number] = baseline{earlier, l.now}
 	}
 	return earlier
 }

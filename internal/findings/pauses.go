@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/kinds"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -78,7 +77,7 @@ func (l *look) checkGroupPause(id store.GroupID) {
 	l.noteRead(err)
 	j.kind.isExplained = j.kind.isExplained || g != nil
 	if pause.Failures == 0 {
-		l.checkRequestedPause(GroupsPaused, j.subject(id.Name), pause.At, l.groupHeldSince(id, g))
+		l.checkRequestedPause(GroupsPaused, j.subject(id.Name), pause.At, l.lineSince(id, g))
 		return
 	}
 	f := &Finding{
@@ -94,15 +93,4 @@ func (l *look) checkGroupPause(id store.GroupID) {
 		f.Repair = "fix the cause, then: chronos redrive " + x.id() + "; or go on without it: " + f.Repair
 	}
 	l.add(f)
-}
-
-// groupHeldSince returns since when work is due in a paused group, 0 if none is. g may be nil.
-func (l *look) groupHeldSince(id store.GroupID, g *store.Group) int64 {
-	if g.GetInLine() == 0 {
-		return 0
-	}
-	line := kinds.LineOfGroup(id, g)
-	_, err := line.ReadSince(l.r)
-	l.noteRead(err)
-	return line.Since
 }

@@ -69,7 +69,9 @@ func (l *look) checkGroup(id store.GroupID) {
 	switch {
 	case l.groupPause(j, id.Name) != nil:
 	case g.Contender != "":
-		l.checkExecution(l.execution(j, g.Contender))
+		if x := l.execution(j, g.Contender); x != nil { // it may be a young retry ahead of an old line
+			l.checkSlotWait(x, min(x.ReadyAt, cmp.Or(l.lineSince(id, g), x.ReadyAt)))
+		}
 	case g.RateAllowsAt != 0:
 		j.kind.isExplained = true
 	default:
@@ -82,15 +84,30 @@ func (l *look) checkGroup(id store.GroupID) {
 	}
 }
 
+// lineSince returns when the first in the line of a group was due, 0 if the line is empty. g may be nil.
+func (l *look) lineSince(id store.GroupID, g *store.Group) int64 {
+	if g.GetInLine() == 0 {
+		return 0
+	}
+	line := kinds.LineOfGroup(id, g)
+	_, err := line.ReadSince(l.r)
+	l.noteRead(err)
+	return line.Since
+}
+
 // checkLine reports a line that has waited long. x is the active execution ahead of it. first is nil if the line is empty.
 func (l *look) checkLine(x, first *execution) {
 	if first == nil || x.awaitsSlot() || !l.hasLasted(first.ReadyAt, longWait) {
 		return
 	}
+	if x.InPlainGroup { // its items need no order, only slots
+		l.checkSlotWait(x, first.ReadyAt)
+		return
+	}
 	j := x.job
 	j.kind.isExplained = true
 	waited := fmt.Sprintf("executions of %s have waited for %s", x.owner(), span(l.age(first.ReadyAt)))
-	if x.setbacks() > 0 && !x.InPlainGroup && l.hasLasted(cmp.Or(x.FirstStart, x.ReadyAt), outageAfter) {
+	if x.setbacks() > 0 && l.hasLasted(cmp.Or(x.FirstStart, x.ReadyAt), outageAfter) {
 		l.add(&Finding{
 			Code: Blocked, Severity: Critical, Subject: x.subject(), Since: timeOf(first.ReadyAt), Error: errorOf(x.Execution), heldKey: x.Slot,
 			Text: sentence("%s behind one that fails", waited), Repair: x.retryAdvice(), isRetried: true,
@@ -100,7 +117,6 @@ func (l *look) checkLine(x, first *execution) {
 	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
 		return
 	}
-	j.waits = j.waits || x.InPlainGroup
 	if x.Sleeping {
 		waited += " behind one that sleeps"
 	}
@@ -139,7 +155,7 @@ func (l *look) checkWaiting(x *execution) {
 	switch {
 	case x.job.state.Paused:
 	case x.awaitsSlot():
-		l.checkSlotWait(x)
+		l.checkSlotWait(x, x.ReadyAt)
 	case x.Wait == store.Wait_WAIT_INSTANT && store.HasStarted(x.Execution):
 		l.checkRest(x)
 	}
@@ -164,23 +180,23 @@ func (l *look) checkRest(x *execution) {
 	l.replace(f)
 }
 
-// checkSlotWait reports a job whose work has waited long for a node or a concurrency key.
-func (l *look) checkSlotWait(x *execution) {
+// checkSlotWait reports a job whose work has waited long for a node or a concurrency key. x is next in turn.
+func (l *look) checkSlotWait(x *execution, since int64) {
 	j := x.job
-	if !l.hasLasted(x.ReadyAt, nobodyAfter) {
+	if !l.hasLasted(since, nobodyAfter) {
 		return
 	}
 	missing, err := l.missing.Of(j.id, x.Execution)
 	l.noteRead(err)
-	if missing == "" && !l.hasLasted(x.ReadyAt, longWait) {
+	if missing == "" && !l.hasLasted(since, longWait) {
 		return
 	}
 	j.contendersWaiting++
 	j.kind.isExplained = true
-	if missing == "" && !l.isBehind(x, x.ReadyAt) {
+	if missing == "" && !l.isBehind(x, since) {
 		return
 	}
-	f := &Finding{Severity: l.severityOfBacklog(j.kind), Subject: j.subject(""), Since: timeOf(x.ReadyAt), ofWholeJob: true}
+	f := &Finding{Severity: l.severityOfBacklog(j.kind), Subject: j.subject(""), Since: timeOf(since), ofWholeJob: true}
 	var awaited string
 	switch key := j.def.ConcurrencyKey; {
 	case missing != "":
@@ -189,7 +205,7 @@ func (l *look) checkSlotWait(x *execution) {
 		f.shared = missing
 		f.Repair = "start a program that has it"
 		awaited = "what no running node has: " + missing
-	case l.isAtRate(j) && !l.outgrowsRate(x):
+	case l.isAtRate(j) && !l.outgrowsRate(j, since):
 		return
 	case x.Wait == store.Wait_WAIT_KEY:
 		f.Code = ConcurrencyKey
@@ -209,13 +225,13 @@ func (l *look) checkSlotWait(x *execution) {
 		f.Repair = "wait, or raise Options.Concurrency"
 	}
 	j.waits = true
-	f.Text = sentence("job %s, with %s, has waited %s for %s", j.id, plural(j.unfinished(), "unfinished execution"), span(l.age(x.ReadyAt)), cmp.Or(awaited, "capacity"))
+	f.Text = sentence("job %s, with %s, has waited %s for %s", j.id, plural(j.unfinished(), "unfinished execution"), span(l.age(since)), cmp.Or(awaited, "capacity"))
 	l.add(f)
 }
 
 // isAtRate reports whether a job starts about as many attempts as its rate allows. Its backlog is then intended.
 func (l *look) isAtRate(j *job) bool {
-	if j.def.RateLimit == 0 {
+	if j.def.ConcurrencyKey == "" {
 		return false
 	}
 	places, err := l.r.Places(j.def.ConcurrencyKey)
@@ -228,10 +244,10 @@ func (l *look) isAtRate(j *job) bool {
 			}
 		}
 	}
-	return places.GetRateExceeded() || 2*started >= uint64(j.def.RateLimit)
+	return places.GetRateExceeded() || (started > 0 && 2*started >= uint64(j.def.RateLimit))
 }
 
 // outgrowsRate reports whether work still comes faster than a rate allows, after hours.
-func (l *look) outgrowsRate(x *execution) bool {
-	return l.hasLasted(x.ReadyAt, longRateWait) && l.growth(x.job.kind) > 0
+func (l *look) outgrowsRate(j *job, since int64) bool {
+	return l.hasLasted(since, longRateWait) && l.growth(j.kind) > 0
 }

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -15,13 +14,16 @@ const (
 	lookEvery = time.Minute
 	// calmLookEvery applies after routine work, which needs longWait to become a finding.
 	calmLookEvery = longWait
+	// quickLooksMax is how many looks in a row may follow lookEvery without news. Then such changes count as routine.
+	quickLooksMax = 120
 )
 
 // A Watcher logs when findings begin and end. It looks only when the state has changed, or a threshold has passed.
 type Watcher struct {
-	finder  *Finder
-	journal journal
-	polls   bool
+	finder     *Finder
+	journal    journal
+	polls      bool
+	quickLooks int // in a row, without a line
 
 	routine, notable chan struct{} // each has a value after such a change
 	quit             chan struct{}
@@ -33,8 +35,12 @@ type Watcher struct {
 // changes outside the state: disks, backups and the clock.
 func NewWatcher(f *Finder, say func(level slog.Level, message string, args ...any), polls bool) *Watcher {
 	w := &Watcher{
-		finder: f, journal: journal{say: say, entries: map[identity]*entry{}}, polls: polls,
+		finder: f, journal: journal{entries: map[identity]*entry{}}, polls: polls,
 		routine: make(chan struct{}, 1), notable: make(chan struct{}, 1), quit: make(chan struct{}),
+	}
+	w.journal.say = func(level slog.Level, message string, args ...any) {
+		w.quickLooks = 0
+		say(level, message, args...)
 	}
 	w.stop = sync.OnceFunc(func() { close(w.quit) })
 	return w
@@ -51,11 +57,18 @@ func (w *Watcher) Stop() {
 
 // Observe takes a committed batch. The state machine calls it, so it does not wait for a look.
 func (w *Watcher) Observe(eff *raftfsm.Effects) {
-	w.finder.starts.observe(eff, w.finder.Now)
-	signal := w.routine
+	w.finder.starts.observe(eff, w.finder.now)
 	if isNotable(eff) {
-		signal = w.notable
+		w.LookSoon()
+	} else {
+		raise(w.routine)
 	}
+}
+
+// LookSoon tells the Watcher of a change that may begin or end a finding.
+func (w *Watcher) LookSoon() { raise(w.notable) }
+
+func raise(signal chan struct{}) {
 	select {
 	case signal <- struct{}{}:
 	default:
@@ -90,22 +103,29 @@ func (w *Watcher) await(wait time.Duration) bool {
 	defer timer.Stop()
 	routine := w.routine
 	notable := w.notable
+	isUrgent := false
 	for {
-		interval := lookEvery
 		select {
 		case <-w.quit:
 			return false
 		case <-timer.C:
+			w.quickLooks++
+			if !isUrgent {
+				w.quickLooks = 0
+			}
 			return true
 		case <-notable:
 			notable = nil
+			isUrgent = true
 		case <-routine:
 			routine = nil
-			if !w.journal.hasOpen() { // otherwise a success may be the repair
-				interval = calmLookEvery
-			}
+			isUrgent = isUrgent || w.journal.hasOpen() // a success may be the repair
 		}
-		if sooner := grid.Until(interval); sooner < time.Until(deadline) {
+		sooner := calmLookEvery
+		if isUrgent && w.quickLooks < quickLooksMax {
+			sooner = lookEvery
+		}
+		if sooner < time.Until(deadline) {
 			deadline = time.Now().Add(sooner)
 			timer.Reset(sooner)
 		}
@@ -120,7 +140,7 @@ func (w *Watcher) lookOnce() time.Duration {
 		default:
 		}
 	}
-	node := w.finder.Node()
+	node := w.finder.node()
 	l, err := w.finder.look(node, node.Leads)
 	if err != nil { // the store logs its own failures
 		return calmLookEvery
@@ -132,9 +152,9 @@ func (w *Watcher) lookOnce() time.Duration {
 	}
 	switch {
 	case w.polls && (l.isCut || w.journal.hasOpenAboutNode()):
-		return grid.Until(lookEvery)
+		return lookEvery
 	case w.polls || w.journal.hasOpenAboutNode():
-		return min(wait, grid.Until(calmLookEvery))
+		return min(wait, calmLookEvery)
 	}
 	return wait
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
@@ -21,20 +22,20 @@ func TestTroubles(t *testing.T) {
 			log, opts := withLog()
 			troubles.Play(t, opts, func(s *troubles.Service) {
 				trouble.Cause(s)
-				f := want(t, s.Scheduler, strings.TrimSpace(fmt.Sprint(trouble.Code, " ", trouble.Job, " ", trouble.Group)))[0]
+				f := want(s.T, s.Scheduler, strings.TrimSpace(fmt.Sprint(trouble.Code, " ", trouble.Job, " ", trouble.Group)))[0]
 				t.Logf("%s Repair: %s", f.Text, f.Repair)
 				hasError := f.Error == troubles.ErrRefused.Error()
 				if f.Severity != trouble.Severity || hasError != trouble.HasError || f.Repair == "" || time.Since(f.Since) < 10*time.Minute || f.Since.Before(rig.Epoch) {
 					t.Errorf("the finding is %+v", f)
 				}
-				if lines := linesAbout(log, f.Code); lines != "begins" && lines != "begins begins" { // the second, if it has become critical
+				if lines := linesAbout(log.String(), f.Code); lines != "begins" && lines != "begins begins" { // the second, if it has become critical
 					t.Errorf("before the repair, the log has %q:\n%s", lines, log)
 				}
 
 				trouble.Repair(s)
 				s.Pass(troubles.EndsWithin)
-				want(t, s.Scheduler)
-				if lines := linesAbout(log, f.Code); !strings.HasSuffix(lines, "begins ends") || strings.Contains(log.String(), troubles.Payload) {
+				want(s.T, s.Scheduler)
+				if lines := linesAbout(log.String(), f.Code); !strings.HasSuffix(lines, "begins ends") || strings.Contains(log.String(), troubles.Payload) {
 					t.Errorf("after the repair, the log has %q:\n%s", lines, log)
 				}
 			})
@@ -48,7 +49,7 @@ func TestHealthyServices(t *testing.T) {
 		t.Run(healthy.Name, func(t *testing.T) {
 			log, opts := withLog()
 			troubles.Play(t, opts, func(s *troubles.Service) {
-				healthy.Live(s, 7*time.Minute+time.Second, func() {
+				healthy.Live(s, time.Duration(testlong.Size(23, 1))*time.Minute+time.Second, func() {
 					if found, err := s.Findings(s.Ctx); (len(found) > 0 || err != nil) && !t.Failed() {
 						t.Errorf("at %v: %+v, %v", time.Now(), found, err)
 					}
@@ -67,9 +68,9 @@ func withLog() (*rig.SafeBuffer, chronos.Options) {
 }
 
 // linesAbout returns "begins" or "ends" for each line that a log has about a code.
-func linesAbout(log fmt.Stringer, code chronos.FindingCode) string {
+func linesAbout(log string, code chronos.FindingCode) string {
 	var lines []string
-	for line := range strings.SplitSeq(log.String(), "\n") {
+	for line := range strings.SplitSeq(log, "\n") {
 		switch {
 		case !strings.Contains(line+" ", " code="+string(code)+" "):
 		case strings.Contains(line, "level=INFO"):
