@@ -100,7 +100,7 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	since := time.Now()
 	chooser := metrics.NewChooser(s, t.options.Jobs, t.options.MaxJobs)
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
-		state := metrics.State{NodeStatus: s.Status(), Since: since, Now: time.Now()}
+		state := metrics.State{NodeStatus: s.Status(), Findings: chooser.Findings(ctx), Since: since, Now: time.Now()}
 		if choice, err := chooser.Choose(ctx); err == nil { // otherwise the metrics of jobs are left out
 			state.Choice = choice
 			state.ShowsJobs = t.options.MaxJobs > 0

@@ -144,6 +144,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	state := metrics.State{NodeStatus: s.Status(), ShowsJobs: c.options.MaxJobs > 0, Since: since, Now: time.Now()}
 	state.Choice = c.jobs.sendCounts(ch, state.Now)
+	state.Findings = c.jobs.findings()
 	for i, r := range metrics.Readings {
 		kind := prometheus.GaugeValue
 		if r.Kind == metrics.Counter {

@@ -136,3 +136,10 @@ func (js *jobSeries) readJobs(now time.Time) {
 		}
 	}
 }
+
+// findings counts the findings of the scheduler.
+func (js *jobSeries) findings() metrics.FindingCounts {
+	js.reading.Lock()
+	defer js.reading.Unlock()
+	return js.chooser.Findings(context.Background())
+}

@@ -25,6 +25,7 @@ type Chooser struct {
 	preferred  []*search[found] // one for each of conditions
 	others     *search[found]
 	survey     *search[backlog.Survey]
+	findings   *search[FindingCounts]
 
 	failures atomic.Pointer[failures] // the result of unrepaired, for the goroutines of other searches
 }
@@ -77,6 +78,7 @@ func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Cho
 	}
 	c.others = &search[found]{find: func() (found, error) { return first(s.Jobs(ctx, selector), limit) }}
 	c.survey = &search[backlog.Survey]{find: func() (backlog.Survey, error) { return backlog.Take(ctx, bridge.Of(s)) }}
+	c.findings = &search[FindingCounts]{find: func() (FindingCounts, error) { return countFindings(ctx, s) }}
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 type State struct {
 	chronos.NodeStatus
 	Choice
+	Findings   FindingCounts
 	ShowsJobs  bool      // series for single jobs are enabled
 	Since, Now time.Time // Since is when the counters began
 }

@@ -80,7 +80,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, kind: h, handler: h}
             exp_annotations: {summary: "5% of first attempts of kind h begin more than 10 s late"}
-  - interval: 1m # the scrape job has another name than the rule expects
+  - interval: 1m # no target has the metrics of Chronos
     input_series:
       - {series: 'up{job="billing", instance="a"}', values: '1x30'}
     alert_rule_test:
@@ -88,7 +88,7 @@ tests:
         alertname: ChronosDown
         exp_alerts:
           - exp_labels: {severity: page, job: chronos}
-            exp_annotations: {summary: "no scrape job is named chronos"}
+            exp_annotations: {summary: "the metrics of a node are missing"}
   - interval: 1m
     input_series:
       - {series: 'up{job="chronos", instance="a"}', values: '0x30'}
@@ -381,3 +381,73 @@ tests:
       - expr: count(ALERTS{alertname=~"ChronosAttemptsFail|ChronosLate", alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: "{}", value: 2}]
+  - interval: 1m # a node pushes, is replaced under a new name, and then is gone; another service goes on
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x9 0'}
+      - {series: 'chronos_findings{job="shop", instance="a", code="not-running", severity="critical"}', values: '0x9 1'}
+      - {series: 'chronos_findings{job="shop", instance="b", code="not-running", severity="critical"}', values: '_x11 0x14'}
+      - {series: 'chronos_ready{job="shop", instance="b"}', values: '_x11 1x14'}
+      - {series: 'chronos_ready{job="billing", instance="c"}', values: '1x40'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 30m
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 37m
+        exp_samples:
+          - {labels: '{alertname="ChronosDown", severity="page", job="shop"}', value: 1}
+  - interval: 1m # one of two nodes that push is gone
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x15'}
+      - {series: 'chronos_ready{job="shop", instance="b"}', values: '1x30'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 27m
+        exp_samples:
+          - {labels: '{alertname="ChronosDown", severity="page", job="shop"}', value: 1}
+  - interval: 1m # a cluster that pushes shrinks, and later misses a member
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x15'}
+      - {series: 'chronos_ready{job="shop", instance="b"}', values: '1x40'}
+      - {series: 'chronos_members_down{job="shop", instance="b"}', values: '0x28 1x10'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 28m
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="ChronosDown", severity="page", job="shop"}', value: 1}
+          - {labels: '{alertname="ChronosMemberDown", severity="ticket"}', value: 1}
+  - interval: 1m # the scrape job has another name, and other targets
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x9 stale'}
+      - {series: 'up{job="shop", instance="a"}', values: '1x9 0x10'}
+      - {series: 'up{job="shop", instance="database"}', values: '0x20'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 9m
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="ChronosDown", severity="page", job="shop", instance="a"}', value: 1}
+  - interval: 1m # a Pushgateway
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x25'}
+      - {series: 'push_time_seconds{job="shop", instance="a"}', values: '0+60x9 600x15'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 15m
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="ChronosDown", severity="page", job="shop", instance="a"}', value: 1}
+  - interval: 1m # a node that pushes is not ready
+    input_series:
+      - {series: 'chronos_ready{job="shop", instance="a"}', values: '1 0x5'}
+      - {series: 'chronos_ready{job="shop", instance="b"}', values: '1x6'}
+    promql_expr_test:
+      - expr: group without (alertstate) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="ChronosNotReady", severity="page", job="shop", instance="a"}', value: 1}
