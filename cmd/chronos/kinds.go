@@ -15,22 +15,28 @@ import (
 
 // kind is what the commands need of a kind of work.
 type kind struct {
-	Name     string    `json:"name"`
-	Backlog  int       `json:"backlog"`
-	Since    time.Time `json:"since"`
-	Growth   float64   `json:"growth"`
-	DoneAt   time.Time `json:"done_at"`
-	Sleeping int       `json:"sleeping"`
-	Booked   int       `json:"booked"`
-	LastHour activity  `json:"last_hour"`
-	LastDay  activity  `json:"last_day"`
-	LastWeek activity  `json:"last_week"`
+	Name        string    `json:"name"`
+	Backlog     int       `json:"backlog"`
+	Since       time.Time `json:"since"`
+	Growth      float64   `json:"growth"`
+	DoneAt      time.Time `json:"done_at"`
+	Sleeping    int       `json:"sleeping"`
+	Booked      int       `json:"booked"`
+	LastMinutes *activity `json:"last_minutes"` // an older server has none
+	LastHour    activity  `json:"last_hour"`
+	LastDay     activity  `json:"last_day"`
+	LastWeek    activity  `json:"last_week"`
+
+	finding finding // the most urgent, if it has one; rankKinds sets it
 }
 
 // activity is what a kind has done in some time.
 type activity struct {
-	Ended map[string]int `json:"ended"`
-	Run   struct {
+	From    time.Time      `json:"from"`
+	To      time.Time      `json:"to"`
+	Retried int            `json:"retried"`
+	Ended   map[string]int `json:"ended"`
+	Run     struct {
 		Count  int    `json:"count"`
 		Median string `json:"p50"`
 	} `json:"run"`
@@ -51,54 +57,49 @@ func (a activity) median() time.Duration {
 	return d
 }
 
-const (
-	enoughAttempts = 5 // the fewest attempts whose median is meaningful
-	// A kind has got slower if it takes slowerFactor times as long, and slowerBy longer. The dashboard says the same.
-	slowerFactor, slowerBy = 2, 100 * time.Millisecond
-)
+// attempts counts the attempts that have succeeded or failed, also if they are tried again.
+func (a activity) attempts() int { return a.ran() + a.Retried }
 
-// lately returns the last hour, or the last day if the kind has hardly run in that hour.
+// enoughAttempts are the fewest attempts whose median is meaningful.
+const enoughAttempts = 5
+
+// present returns the shortest period that the server sums up.
+func (k kind) present() activity { return *cmp.Or(k.LastMinutes, &k.LastHour) }
+
+// lately returns the shortest period with enoughAttempts, or else the last day.
 func (k kind) lately() activity {
-	if k.LastHour.Run.Count >= enoughAttempts {
-		return k.LastHour
+	for _, a := range []activity{k.present(), k.LastHour} {
+		if a.Run.Count >= enoughAttempts {
+			return a
+		}
 	}
 	return k.LastDay
 }
 
-func (k kind) gotSlower() bool {
-	now := k.lately()
-	before := k.LastWeek
-	if now.Run.Count < enoughAttempts || before.Run.Count < enoughAttempts {
-		return false
-	}
-	return now.median() >= max(slowerFactor*before.median(), before.median()+slowerBy)
-}
-
-func (k kind) isBehind() bool { return k.Backlog > 0 && time.Since(k.Since) >= queueAgeMax }
-
-// compareKinds sorts first the kinds that are behind, slower or failing, and then the busiest kinds.
-func compareKinds(a, b kind) int {
-	first := func(has func(kind) bool) int {
-		switch {
-		case has(a) == has(b):
-			return 0
-		case has(a):
-			return -1
+// rankKinds gives each kind its most urgent finding, and sorts the kinds in the order of these. The busiest of the
+// others follow.
+func rankKinds(kinds []kind, found []finding) {
+	urgency := map[string]int{} // 0 without a finding
+	for i, k := range kinds {
+		if at := slices.IndexFunc(found, func(f finding) bool { return f.Subject.Kind == k.Name }); at >= 0 {
+			kinds[i].finding = found[at]
+			urgency[k.Name] = len(found) - at
 		}
-		return 1
 	}
-	return cmp.Or(first(kind.isBehind), first(kind.gotSlower), first(func(k kind) bool { return k.LastHour.failed() > 0 }),
-		cmp.Compare(b.Backlog, a.Backlog), cmp.Compare(b.LastDay.ran(), a.LastDay.ran()), cmp.Compare(a.Name, b.Name))
+	slices.SortFunc(kinds, func(a, b kind) int { return cmp.Or(urgency[b.Name]-urgency[a.Name], busiestFirst(a, b)) })
 }
 
-// kinds returns the kinds of work in the order of compareKinds. whole is the API's unchanged list, for --json.
+func busiestFirst(a, b kind) int {
+	return cmp.Or(cmp.Compare(b.Backlog, a.Backlog), cmp.Compare(b.LastDay.ran(), a.LastDay.ran()), cmp.Compare(a.Name, b.Name))
+}
+
+// kinds returns the kinds of work. whole is the API's unchanged list, for --json.
 func (a *api) kinds(ctx context.Context) (kinds []kind, whole json.RawMessage, err error) {
 	var answer struct{ Items json.RawMessage }
 	if err := a.get(ctx, "/kinds", &answer); err != nil {
 		return nil, nil, err
 	}
 	err = json.Unmarshal(answer.Items, &kinds)
-	slices.SortFunc(kinds, compareKinds)
 	return kinds, answer.Items, err
 }
 
@@ -125,15 +126,16 @@ func (a *api) requireKinds(ctx context.Context, name string) error {
 func (c *command) kindsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "kinds", Short: "List the kinds of work, with their backlogs and durations",
-		Long: `List the kinds of work: handlers, and hosts of webhooks. Those that need a look
+		Long: `List the kinds of work: handlers, and hosts of webhooks. Those with a finding
 come first.
 
+  FINDING  the code of the most urgent; "chronos status" explains it
   BACKLOG  runs that are due and have not started
   OLDEST   for how long the oldest of them has been due
   ENDS     when the backlog ends, at the pace of the last five minutes
-  RATE     runs that have succeeded or failed in the last hour
-  FAILED   the share of the failed ones
-  TAKES    the median duration in the last hour, or in the last day
+  RATE     attempts a minute, over the last five minutes
+  FAILED   the share of the failed ones, also if they are tried again
+  TAKES    the median duration in those minutes; of rare runs, in an hour or day
   WAS      that in the week before the last day
   BOOKED   runs for a later time
   ASLEEP   runs whose handlers sleep`,
@@ -147,28 +149,38 @@ come first.
 			}
 			defer a.close()
 			kinds, whole, err := a.kinds(cmd.Context())
-			if err == nil && c.json {
+			if err != nil {
+				return explainOlderServer(err)
+			}
+			if c.json {
 				return c.printJSON(map[string]json.RawMessage{"items": whole})
 			}
-			return c.printTable(c.kindsTable(kinds), explainOlderServer(err), "no kind of work", false)
+			found, err := a.findings(cmd.Context())
+			if isUnknownCall(err) {
+				found = findingsOfOlderKinds(kinds)
+			} else if err != nil {
+				return err
+			}
+			rankKinds(kinds, found)
+			return c.printTable(c.kindsTable(kinds), nil, "no kind of work", false)
 		},
 	}
 }
 
 // kindsTable makes a table with a row for each kind. It leaves out the columns in which no kind has a value.
 func (c *command) kindsTable(kinds []kind) *table {
-	t := c.table([]string{"KIND"}, "KIND", "BACKLOG", "OLDEST", "ENDS", "RATE", "FAILED", "TAKES", "WAS", "BOOKED", "ASLEEP")
+	t := c.table([]string{"FINDING", "KIND"}, "KIND", "BACKLOG", "OLDEST", "ENDS", "RATE", "FAILED", "TAKES", "WAS", "BOOKED", "ASLEEP", "FINDING")
 	for _, k := range kinds {
 		var oldest, rate, failed cell
 		if k.Backlog > 0 {
-			oldest = cell{shortDuration(time.Since(k.Since)), yellowIf(k.isBehind())}
+			oldest = cell{text: shortDuration(time.Since(k.Since))}
 		}
-		if hour := k.LastHour; hour.ran() > 0 {
-			rate = cell{text: roughly(hour.ran()) + "/h"}
-			failed = cell{percent(hour.failed(), hour.ran()), yellowIf(hour.failed() > 0)}
+		if now := k.present(); now.attempts() > 0 {
+			rate = cell{text: rateText(now)}
+			failed = cell{text: percent(now.failed()+now.Retried, now.attempts())}
 		}
 		t.add(cell{text: k.Name}, cell{text: strconv.Itoa(k.Backlog)}, oldest, cell{text: k.endText()}, rate, failed,
-			cell{medianText(k.lately()), yellowIf(k.gotSlower())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)})
+			cell{text: medianText(k.lately())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, k.finding.codeCell())
 	}
 	t.removeEmpty()
 	return t
@@ -199,6 +211,15 @@ func endsIn(t time.Time) string {
 	return "in " + shortDuration(max(time.Until(t).Round(time.Second), time.Second))
 }
 
+// rateText formats the attempts of a period as so many in a minute.
+func rateText(a activity) string {
+	perMinute := float64(a.attempts()) / max(a.To.Sub(a.From).Minutes(), 1)
+	if perMinute < 10 {
+		return fmt.Sprintf("%.2g/m", perMinute)
+	}
+	return roughly(int(perMinute+0.5)) + "/m"
+}
+
 func medianText(a activity) string {
 	if a.Run.Count == 0 {
 		return ""
@@ -227,16 +248,4 @@ func percent(part, whole int) string {
 		return "<1%"
 	}
 	return strconv.Itoa(part*100/whole) + "%"
-}
-
-// aboutKinds adds a finding for each kind that has got slower.
-func (e *explanation) aboutKinds(kinds []kind) {
-	slower := slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return !k.gotSlower() })
-	for _, k := range slower[:min(len(slower), problemsShown)] {
-		e.addFinding("slower", "chronos runs --kind "+shellWord(k.Name), "Kind %s has got slower: a run takes about %s, and took %s last week.",
-			k.Name, medianText(k.lately()), medianText(k.LastWeek))
-	}
-	if others := len(slower) - problemsShown; others > 0 {
-		e.addFinding("more-slower", "chronos kinds", "That is also true of %s.", plural(others, "other kind"))
-	}
 }

@@ -190,22 +190,6 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 	return nil
 }
 
-// aboutJobsWithPausedGroups adds the findings of "chronos status" about paused groups. An older server has none.
-func (e *explanation) aboutJobsWithPausedGroups(ctx context.Context, a *api) error {
-	more := false
-	err := eachItem(a.list(ctx, "/jobs", url.Values{"paused_groups": {"true"}}, problemsShown, &more), func(j job) error {
-		e.addFinding("groups-paused", "chronos why "+j.ID, "Job %s has %s, whose runs wait.", j.ID, plural(j.State.PausedGroups, "paused group"))
-		return nil
-	})
-	if more {
-		e.addFinding("more-groups-paused", "chronos jobs --paused-groups", "Other jobs have paused groups, too.")
-	}
-	if isUnknownCall(err) {
-		return nil
-	}
-	return err
-}
-
 // groupCommand returns a command for a group, which the user can paste into a shell.
 func groupCommand(name, jobID, group string) string {
 	return "chronos " + name + " " + jobID + " --group " + shellWord(group)

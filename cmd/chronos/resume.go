@@ -121,3 +121,10 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 	}
 	return int(resumed.Load()), err
 }
+
+func jobsAre(n int) string {
+	if n == 1 {
+		return "1 job is"
+	}
+	return plural(n, "job") + " are"
+}

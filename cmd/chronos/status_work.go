@@ -17,13 +17,14 @@ type work struct {
 	kinds   []kind
 	noKinds string // why there are none, if the user should know
 	lines   []line
+	stuck   []line // the lines that need attention
 }
 
 // kindsShown is how many kinds "chronos status" lists.
 const kindsShown = 10
 
-// readWork reads the kinds and the blocked groups, as far as the server shows them, and adds the findings about them.
-func (e *explanation) readWork(ctx context.Context, a *api) (w work, err error) {
+// readWork reads the kinds and the blocked groups, as far as the server shows them.
+func (w *work) readWork(ctx context.Context, a *api, isStuck func(line) bool) (err error) {
 	w.kinds, w.Kinds, err = a.kinds(ctx)
 	var refused *apiError
 	isRefusal := errors.As(err, &refused)
@@ -35,19 +36,18 @@ func (e *explanation) readWork(ctx context.Context, a *api) (w work, err error) 
 		w.noKinds = "not counted yet: after an upgrade, that begins at feature level 6"
 	case isRefusal && refused.Status == http.StatusForbidden: // the line "Queues" of the summary tells the user
 	default:
-		return w, err
+		return err
 	}
-	w.lines, err = e.aboutStuckLines(ctx, a)
+	w.stuck, w.lines, err = a.notableLines(ctx, "", isStuck)
 	for _, l := range w.lines {
 		w.Groups = append(w.Groups, l.whole)
 	}
-	e.aboutKinds(w.kinds)
-	return w, err
+	return err
 }
 
 // trueCounts corrects the counts of stored runs with the counters of the kinds. These count only due runs as waiting, and
 // include the ended runs that retention has removed. But they begin at the upgrade, so for ended runs the higher number wins.
-func (w work) trueCounts(stored runCounts) runCounts {
+func (w *work) trueCounts(stored runCounts) runCounts {
 	if w.Kinds == nil {
 		return stored
 	}
@@ -74,7 +74,7 @@ func (w work) trueCounts(stored runCounts) runCounts {
 }
 
 // addLines adds the lines of the summary about the backlog, and about runs whose time is ahead.
-func (w work) addLines(add func(title, format string, args ...any)) {
+func (w *work) addLines(add func(title, format string, args ...any)) {
 	var all kind
 	var notShrinking int
 	for _, k := range w.kinds {
@@ -116,7 +116,7 @@ func (c *command) printWork(w work) error {
 	if others := len(w.kinds) - kindsShown; others > 0 {
 		kinds.addBelow([]string{"and " + plural(others, "other kind") + ": chronos kinds"})
 	}
-	for _, t := range []*table{kinds, c.linesTable(w.lines)} {
+	for _, t := range []*table{kinds, c.linesTable(w.lines, w.stuck)} {
 		if len(t.rows) == 1 { // only the header
 			continue
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -129,6 +130,19 @@ func (c *command) paragraph(text, indent string) error {
 	}
 	_, err := fmt.Fprintln(c.out, b.String())
 	return err
+}
+
+// commandWithSemicolon matches a command up to the semicolon that ends it. It passes the quotes of shellWord.
+var commandWithSemicolon = regexp.MustCompile(`^(chronos (?:\$'(?:\\.|[^'\\])*'|'[^']*'|\\.|[^;'\\$])*); `)
+
+// alternatives splits an advice after each command, so that the user can copy a command to the end of its line.
+func alternatives(advice string) []string {
+	start := max(strings.Index(advice, "chronos "), 0)
+	found := commandWithSemicolon.FindStringSubmatch(advice[start:])
+	if found == nil {
+		return []string{advice}
+	}
+	return append([]string{advice[:start] + found[1]}, alternatives(advice[start+len(found[0]):])...)
 }
 
 // printAdvice prints a hint such as "fix the cause, then: chronos redrive report", indented and

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos"
 )
 
-// finding is one sentence of an answer to "why does it not run?".
+// finding is one sentence of an answer to "why does it not run?", or to "what needs attention?".
 type finding struct {
 	Code string `json:"code"` // for programs
 	Text string `json:"text"`
@@ -21,6 +23,12 @@ type finding struct {
 	Execution string   `json:"execution,omitempty"` // the run that it is about, if that failed or was asked for
 	Output    []string `json:"output,omitempty"`    // the end of what that run logged and wrote, or the errors of many
 	Steps     []step   `json:"steps,omitempty"`     // that the run has saved
+
+	// Only the server's findings have these.
+	Severity string    `json:"severity,omitempty"`
+	Subject  subject   `json:"subject,omitzero"`
+	Since    time.Time `json:"since,omitzero"`
+	Error    string    `json:"error,omitempty"`
 }
 
 // whyCommand explains what a job does.
@@ -62,11 +70,17 @@ func (c *command) printFindings(found []finding) error {
 		if err := c.paragraph(f.Text, ""); err != nil {
 			return err
 		}
-		if err := c.printBelow(append(c.stepLines(f.Steps), f.Output...)); err != nil {
+		details := append(c.stepLines(f.Steps), f.Output...)
+		if f.Error != "" {
+			details = append(details, "error: "+escapeUnprintable(firstLine(f.Error)))
+		}
+		if err := c.printBelow(details); err != nil {
 			return err
 		}
-		if err := c.printAdvice(f.Do); err != nil {
-			return err
+		for _, advice := range alternatives(f.Do) {
+			if err := c.printAdvice(advice); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -224,7 +238,7 @@ func (e *explanation) addBlocker(code, advice, format string, args ...any) {
 func (e *explanation) aboutScheduler(s status) {
 	switch {
 	case e.programStopped:
-		e.addBlocker("stopped", "start the program", "No program is running with this directory, so no job runs.")
+		e.addBlocker(noProgram.Code, noProgram.Do, "%s", noProgram.Text)
 	case s.Error != "":
 		e.addBlocker("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
 	case s.Clustered && s.Leader == "" && s.hasBlockedPort():
@@ -446,4 +460,15 @@ func sentence(s string) string {
 		return s
 	}
 	return s + "."
+}
+
+func (e *explanation) aboutMemory(s status) {
+	if s.ShortOfMemory > 0 {
+		e.addFinding("memory", "wait, or raise Options.PayloadMemory", "Node %s has no memory for more payloads of %s.", s.Node, plural(s.ShortOfMemory, "job"))
+	}
+}
+
+// hasBlockedPort reports whether a node that is alive cannot be reached. Other nodes then seem to be down.
+func (s status) hasBlockedPort() bool {
+	return slices.ContainsFunc(s.Warnings, func(w warning) bool { return w.Kind == chronos.WarningUnreachable })
 }
