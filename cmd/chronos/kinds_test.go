@@ -89,8 +89,9 @@ func TestPoisonedItem(t *testing.T) {
 			rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
 			inShop(t, nil, func(s *shop) {
 				behind := s.r.MustTrigger("bookings", chronos.TriggerRequest{Group: "hotel-17"}).ID
+				s.says(exitDone, "status", "error: room 0 does not exist", "chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity")
 				for _, line := range []string{"status", "why bookings", "why " + behind} {
-					s.says(exitDone, line, `group "hotel-17" of bookings, 401 runs are waiting, the oldest for 37m`, "attempt 3: room 0 does not exist",
+					s.withoutFindings().says(exitDone, line, `group "hotel-17" of bookings, 401 runs are waiting, the oldest for 37m`, "attempt 3: room 0 does not exist",
 						"chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity", "!Nothing needs attention")
 					s.says(exitDone, line+" --json", `"code":"blocked"`, `"execution":"`+s.poisoned)
 				}
@@ -128,7 +129,8 @@ func TestPausedGroupsHideNoBlockedOne(t *testing.T) {
 func TestFailureThatPausesItsGroup(t *testing.T) {
 	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
 		id := b.book(chronos.TriggerRequest{Group: "ann"}, "one", "two", "three")
-		b.says(exitDone, "status", "2 runs are waiting", "behind one that has failed: the bank is down", "chronos redrive "+id)
+		b.says(exitDone, "status", "2 items waiting", "error: the bank is down", "chronos redrive "+id)
+		b.withoutFindings().says(exitDone, "status", "2 runs are waiting", "behind one that has failed: the bank is down", "chronos redrive "+id)
 		b.says(exitDone, "why book", "Until then, 2 runs are waiting", "!behind one")
 	})
 }
@@ -144,7 +146,8 @@ func TestGroupBehindAHandlerThatHangs(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		w.says(exitDone, "status", "a run on node local", "Nothing needs attention")
 		time.Sleep(2 * time.Minute)
-		w.says(exitDone, "status", "In job job, 1 run is waiting, the oldest for 6m", "chronos why "+first)
+		w.says(exitDone, "status", "group-behind", "chronos why "+first)
+		w.withoutFindings().says(exitDone, "status", "In job job, 1 run is waiting, the oldest for 6m", "chronos why "+first)
 	})
 }
 
@@ -168,7 +171,7 @@ func TestManyKinds(t *testing.T) {
 		for i := range kindsShown + 1 {
 			s.r.MustPut(chronos.Job{ID: fmt.Sprint("job-", i), Handler: fmt.Sprintf("a-%02d\u202e", i)})
 		}
-		s.says(exitDone, "status", "ENDS TAKES book 400 37m stalls", "and 2 other kinds: chronos kinds", "!a-10")
+		s.says(exitDone, "status", "ENDS TAKES FINDING book 400 37m stalls 0ms blocked", "and 2 other kinds: chronos kinds", "!a-10")
 		s.says(exitDone, "kinds", `a-10\u202e`, "!other kinds")
 		s.says(exitDone, "kinds --json", `{"items":[{"name":"a-00\u202e"`)
 	})

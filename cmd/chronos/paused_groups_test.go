@@ -76,7 +76,8 @@ var hourly = chronos.Retry{MaxAttempts: 5, Initial: time.Hour, NoJitter: true}
 func TestGroupThatAFailureHasPaused(t *testing.T) {
 	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(t *testing.T, b *bank) {
 		id := b.book(chronos.TriggerRequest{Group: "ann"}, "deposit", "withdraw")
-		b.says(exitDone, "status", "book has 1 paused group", "chronos why book")
+		b.says(exitDone, "status", `paused group "ann"`, "chronos resume book --group ann")
+		b.withoutFindings().says(exitDone, "status", "book has 1 paused group", "chronos why book")
 		b.says(exitDone, "jobs --paused-groups", "1 group paused")
 		b.says(exitDone, "paused-groups book", "ann", "failed: the bank is down")
 		b.says(exitDone, "why book", `Group "ann" is paused`, "the bank is down", "chronos redrive "+id, "chronos resume book --group ann", "!chronos redrive book --wait")
@@ -216,13 +217,13 @@ func TestCommandsKeepTheLevel(t *testing.T) {
 type previousRelease struct{ http.RoundTripper }
 
 func (p previousRelease) RoundTrip(r *http.Request) (*http.Response, error) {
-	for _, name := range []string{"replaced", "awaits_retry", "paused_groups", "kind"} {
+	for _, name := range []string{"replaced", "dismissed", "awaits_retry", "paused_groups", "kind"} {
 		if r.URL.Query().Has(name) {
 			body := fmt.Sprintf(`{"status": 400, "code": "invalid", "detail": "%s is no parameter of this call"}`, name)
 			return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil
 		}
 	}
-	for _, action := range []string{"-group", "-groups", ":retry", "/kinds", "/groups"} {
+	for _, action := range []string{"-group", "-groups", ":retry", "/kinds", "/groups", "/findings"} {
 		if strings.HasSuffix(r.URL.Path, action) {
 			r = r.Clone(r.Context())
 			r.URL.Path += "-unknown"

@@ -99,6 +99,7 @@ func TestStates(t *testing.T) {
 		w.says(exitUsage, "trigger reminders --unique", "--unique needs --group")
 		r.StopRun()
 		w.says(exitDone, "jobs", "runs no jobs", "!busy", "!no node")
+		time.Sleep(2 * time.Minute) // longer than a deployment takes
 		w.says(exitDone, "status", "runs no jobs", "!Nothing needs attention")
 	})
 }
@@ -119,7 +120,8 @@ func TestStatusOfCluster(t *testing.T) {
 		w.says(exitDone, "trigger gpu", "does not start yet")
 		c.Kill(followers[0])
 		time.Sleep(time.Minute)
-		w.says(exitDone, "status", "Node "+followers[0]+" is down", `1 run is waiting for a running node with handler "work" and label gpu=yes`)
+		w.says(exitDone, "status", "Node "+followers[0]+" is down", "no running node has")
+		w.withoutFindings().says(exitDone, "status", "Node "+followers[0]+" is down", `1 run is waiting for a running node with handler "work" and label gpu=yes`)
 		c.Kill(followers[1])
 		time.Sleep(time.Minute)
 		w.says(exitDone, "status", "knows no leader", "!leader 0 of")

@@ -30,7 +30,8 @@ func TestStatusAfterRestore(t *testing.T) {
 		w := terminalOf(r.T, r.Scheduler)
 		w.width = 0
 		const advice = "runs --status missed --status lost --since 2000-01-01T01:00:00Z"
-		w.says(exitDone, "status", "from the backup of", "Triggers, edits and results after 2000-01-01 00:00", "2 runs as missed, and 1 as lost", advice)
+		w.says(exitDone, "status", "results after 2000-01-01 00:00", "left out 3 executions")
+		w.withoutFindings().says(exitDone, "status", "from the backup of", "Triggers, edits and results after 2000-01-01 00:00", "2 runs as missed, and 1 as lost", advice)
 		if out := w.want(exitDone, strings.Fields(advice)...); strings.Count(out, "backup was restored") != 3 {
 			r.T.Errorf("the advice leads to %s", out)
 		}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// withoutFindings returns a terminal whose server lacks the route of the findings.
+func (w *terminal) withoutFindings() *terminal {
+	older := *w
+	older.transport = noFindings{w.transport}
+	return &older
+}
+
+type noFindings struct{ http.RoundTripper }
+
+func (n noFindings) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL.Path = strings.Replace(r.URL.Path, "/findings", "/unknown", 1)
+	return n.RoundTripper.RoundTrip(r)
+}
+
+func TestKindsOfAServerWithoutFindings(t *testing.T) {
+	inShop(t, exportsOfLastWeek, func(s *shop) {
+		enqueue(s.r, "exports", 10, chronos.TriggerRequest{Group: "hotel-3"})
+		time.Sleep(4 * time.Minute)
+		s.withoutFindings().says(exitDone, "kinds", "behind export", "slower")
+		s.withoutFindings().says(exitDone, "status", "Kind export has got slower: a run takes about 18s")
+	})
+}
