@@ -59,8 +59,8 @@ func TestCostDoesNotGrowWithJobs(t *testing.T) {
 			})
 			return count
 		}
-		few := allocations(5_000)
-		many := allocations(testlong.Size(8_000, 100_000))
+		few := allocations(6_000) // enough to use up the budget
+		many := allocations(testlong.Size(9_000, 100_000))
 		if many > 1.2*few {
 			t.Errorf("%s: %.0f allocations with few jobs, and %.0f with many", name, few, many)
 		}
