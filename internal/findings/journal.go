@@ -100,14 +100,12 @@ func (j *journal) begin(f Finding, l *look) {
 		patience = relapseWithin
 	}
 	j.entries[f.cause()] = &entry{Finding: f, patience: patience}
-	level := slog.LevelWarn
-	if f.Severity == Critical {
-		level = slog.LevelError
-	}
-	j.say(level, "chronos: needs attention", f.fields("execution", f.Subject.Execution, "problem", f.Text, "repair", f.Repair, "error", f.Error)...)
+	fields := f.fields("group", f.Subject.Group, "severity", string(f.Severity), "problem", f.Text, "repair", f.Repair, "error", f.Error)
+	j.say(slog.LevelWarn, "chronos: needs attention", fields...)
 }
 
-// end logs the end of a finding, once it has been gone long enough.
+// end logs the end of a finding, once it has been gone long enough. The line does not name the group, because its erasure
+// may be what has ended the finding.
 func (j *journal) end(e *entry, l *look) {
 	if e.goneSince == 0 {
 		e.goneSince = l.now
@@ -119,10 +117,11 @@ func (j *journal) end(e *entry, l *look) {
 	}
 }
 
-// fields returns the code and the subject of a finding and further pairs of key and value, without empty values.
+// fields returns the code of a finding, its subject apart from the group, and further pairs of key and value. It leaves
+// out empty values.
 func (f *Finding) fields(more ...string) (args []any) {
 	s := f.Subject
-	pairs := append([]string{"code", string(f.Code), "node", s.Node, "kind", s.Kind, "job", s.Job, "group", s.Group}, more...)
+	pairs := append([]string{"code", string(f.Code), "node", s.Node, "kind", s.Kind, "job", s.Job, "execution", s.Execution}, more...)
 	for pair := range slices.Chunk(pairs, 2) {
 		if pair[1] != "" {
 			args = append(args, pair[0], pair[1])

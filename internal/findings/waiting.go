@@ -117,11 +117,13 @@ func (l *look) checkLine(x, first *execution) {
 	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
 		return
 	}
-	if x.Sleeping {
+	severity := l.severityOfBacklog(j.kind)
+	if x.Sleeping { // the program may intend this order
+		severity = Warning
 		waited += " behind one that sleeps"
 	}
 	l.add(&Finding{
-		Code: GroupBehind, Severity: l.severityOfBacklog(j.kind), Subject: j.subject(x.Group), Since: timeOf(first.ReadyAt),
+		Code: GroupBehind, Severity: severity, Subject: j.subject(x.Group), Since: timeOf(first.ReadyAt),
 		Text: sentence("%s", waited), Repair: "to see the one ahead: chronos why " + x.id(),
 	})
 }
