@@ -170,7 +170,7 @@ func TestWarningsNameParallel(t *testing.T) {
 				triggerItems(r, c.later)
 				r.AdvanceTo("00:02:00")
 			})
-			if n := strings.Count(log.String(), "Job.Parallel"); n != min(len(c.want), 1) || !strings.Contains(log.String(), c.want) {
+			if n := strings.Count(log.WithoutFindings(), "Job.Parallel"); n != min(len(c.want), 1) || !strings.Contains(log.String(), c.want) {
 				t.Errorf("want %q once, in:\n%s", c.want, log.String())
 			}
 		})

@@ -251,7 +251,7 @@ func TestWhatWaitsForASleeper(t *testing.T) {
 				r.AdvanceTo("03:00:00")
 				all.want(r, c.want)
 			})
-			if got := log.String(); !strings.Contains(got, c.logged) || c.logged == "" && got != "" {
+			if got := log.WithoutFindings(); !strings.Contains(got, c.logged) || c.logged == "" && got != "" {
 				t.Errorf("the log has %q, want %q", got, c.logged)
 			}
 		})

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // logbook keeps the log lines of some nodes.
@@ -62,12 +64,16 @@ func (p logbookPage) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// about lists the lines that name a job or begin with a text, oldest first.
+// about lists the lines that name a job or begin with a text, oldest first. It leaves out the lines about
+// findings, which test/findings checks.
 func (j *logbook) about(what string) (out []logLine) {
 	synctest.Wait()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, l := range j.lines {
+		if rig.IsAboutFinding(l.message) {
+			continue
+		}
 		if l.fields["job"] == what || strings.HasPrefix(l.message, "chronos: "+what) {
 			out = append(out, l)
 		}

@@ -138,3 +138,13 @@ func (l *SafeBuffer) String() string {
 	defer l.mu.Unlock()
 	return l.b.String()
 }
+
+// IsAboutFinding reports whether a line of a log says that a finding begins or ends.
+func IsAboutFinding(line string) bool {
+	return strings.Contains(line, "chronos: needs attention") || strings.Contains(line, "chronos: needs no more attention")
+}
+
+// WithoutFindings returns a log without the lines about findings.
+func (l *SafeBuffer) WithoutFindings() string {
+	return strings.Join(slices.DeleteFunc(strings.SplitAfter(l.String(), "\n"), IsAboutFinding), "")
+}
