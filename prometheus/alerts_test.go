@@ -125,10 +125,6 @@ func TestAlertsAcrossInterruptions(t *testing.T) {
 
 func testInterruptions(t *testing.T, trouble bool, names ...string) {
 	t.Helper()
-	tool, err := exec.LookPath("promtool")
-	if err != nil {
-		t.Skip("promtool is not installed")
-	}
 	var alerts []string
 	for _, found := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "alerts.yml"), -1) {
 		alerts = append(alerts, found[1])
@@ -155,6 +151,16 @@ func testInterruptions(t *testing.T, trouble bool, names ...string) {
 		tests = append(tests, map[string]any{
 			"name": fmt.Sprintf("%s, trouble: %t", name, trouble), "interval": "1m", "input_series": in.series(trouble), "promql_expr_test": checks,
 		})
+	}
+	testRules(t, tests...)
+}
+
+// testRules runs unit tests of promtool with alerts.yml.
+func testRules(t *testing.T, tests ...map[string]any) {
+	t.Helper()
+	tool, err := exec.LookPath("promtool")
+	if err != nil {
+		t.Skip("promtool is not installed")
 	}
 	rules, err := filepath.Abs("alerts.yml")
 	if err != nil {

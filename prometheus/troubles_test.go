@@ -1,0 +1,155 @@
+package chronosprom_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+	chronosprom "github.com/chronos-go/chronos/prometheus"
+)
+
+// A recording has a sample of each series of a collector for each minute, as a node would push them.
+type recording struct {
+	registry *prometheus.Registry
+	rules    string
+	minutes  int
+	values   map[string][]string // by series
+}
+
+// record plays a service with a collector, and returns what play has sampled.
+func record(t *testing.T, play func(*troubles.Service, *recording)) *recording {
+	t.Helper()
+	r := &recording{registry: prometheus.NewRegistry(), rules: read(t, "alerts.yml"), values: map[string][]string{}}
+	c := chronosprom.New(chronosprom.Options{})
+	r.registry.MustRegister(c)
+	troubles.Play(t, chronos.Options{Around: []chronos.Around{c.Around}}, func(s *troubles.Service) {
+		c.Observe(s.Scheduler)
+		play(s, r)
+	})
+	return r
+}
+
+// sample adds one minute of the metrics that the rules name.
+func (r *recording) sample(s *troubles.Service) {
+	families, err := r.registry.Gather()
+	s.Must(err)
+	for _, family := range families {
+		name := family.GetName()
+		if !strings.Contains(r.rules, name) {
+			continue
+		}
+		for _, m := range family.GetMetric() {
+			labels := `job="shop",instance="a"`
+			for _, l := range m.GetLabel() {
+				labels += fmt.Sprintf(",%s=%q", l.GetName(), l.GetValue())
+			}
+			if m.GetHistogram() == nil {
+				r.add(name, labels, cmp.Or(m.GetGauge().GetValue(), m.GetCounter().GetValue()))
+				continue
+			}
+			r.add(name+"_count", labels, float64(m.GetHistogram().GetSampleCount()))
+			for _, b := range m.GetHistogram().GetBucket() {
+				r.add(name+"_bucket", fmt.Sprintf(`%s,le="%g"`, labels, b.GetUpperBound()), float64(b.GetCumulativeCount()))
+			}
+		}
+	}
+	r.minutes++
+}
+
+func (r *recording) add(name, labels string, value float64) {
+	series := name + "{" + labels + "}"
+	for len(r.values[series]) < r.minutes {
+		r.values[series] = append(r.values[series], "_")
+	}
+	r.values[series] = append(r.values[series], fmt.Sprint(value))
+}
+
+func (r *recording) sampleFor(s *troubles.Service, d time.Duration) {
+	for range d / time.Minute {
+		s.Pass(time.Minute)
+		r.sample(s)
+	}
+}
+
+// expect returns a check that an expression has exactly these series, each with the value 1, at the newest sample.
+func (r *recording) expect(expr string, series ...string) map[string]any {
+	var samples []map[string]any
+	for _, labels := range series {
+		samples = append(samples, map[string]any{"labels": labels, "value": 1})
+	}
+	return map[string]any{"expr": expr, "eval_time": fmt.Sprint(r.minutes-1, "m"), "exp_samples": samples}
+}
+
+// check lets Prometheus evaluate the rules with the recording.
+func (r *recording) check(t *testing.T, checks ...map[string]any) {
+	t.Helper()
+	var input []map[string]string
+	for series, values := range r.values {
+		input = append(input, map[string]string{"series": series, "values": strings.Join(values, " ")})
+	}
+	testRules(t, map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": checks})
+}
+
+func TestTroublesRaiseAnAlertUntilTheirRepair(t *testing.T) {
+	const firing = `group by (code, severity) (ALERTS{alertname="ChronosFinding", alertstate="firing"})`
+	routing := map[chronos.Severity]string{chronos.SeverityCritical: "page", chronos.SeverityWarning: "ticket"}
+	for some := range slices.Chunk(troubles.All, testlong.Size(11, 1)) {
+		trouble := some[0]
+		t.Run(trouble.Name, func(t *testing.T) {
+			var checks []map[string]any
+			r := record(t, func(s *troubles.Service, r *recording) {
+				trouble.Cause(s)
+				r.sample(s)
+				r.sampleFor(s, 5*time.Minute)
+				checks = append(checks, r.expect(firing, fmt.Sprintf("{code=%q, severity=%q}", trouble.Code, routing[trouble.Severity])))
+				trouble.Repair(s)
+				r.sampleFor(s, troubles.EndsWithin)
+				checks = append(checks, r.expect(firing))
+				_, err := s.DismissAll(s.Ctx, chronos.Query{Stage: chronos.StageFailed}) // ChronosItemsFailed ignores a later success
+				s.Must(err)
+				r.sampleFor(s, 20*time.Minute) // the rules about counters look back for 15 minutes
+				checks = append(checks, r.expect("ALERTS"))
+			})
+			r.check(t, checks...)
+		})
+	}
+}
+
+// byNumbers has the alerts that healthy services raise, because these rules compare a number and do not ask whether a
+// delay is planned. None of them pages.
+var byNumbers = map[string][]string{
+	"a busy queue with retries that succeed": {"ChronosLate"},
+	"reminders for tomorrow":                 {"ChronosLate"},
+	"imports with rates":                     {"ChronosLate", "ChronosQueueOld"},
+	"a pause with an end":                    {"ChronosLate", "ChronosPauseHolds"},
+	"a deployment each day":                  {"ChronosLate", "ChronosMissed"},
+}
+
+func TestAlertsOfHealthyServices(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
+	for _, healthy := range troubles.Healthy {
+		t.Run(healthy.Name, func(t *testing.T) {
+			r := record(t, func(s *troubles.Service, r *recording) {
+				healthy.Live(s, time.Minute, func() {
+					// The services do their work in the morning, and promtool needs minutes for a whole week.
+					if now := time.Now().UTC(); now.Day() == 4 && now.Hour() < 10 {
+						r.sample(s)
+					}
+				})
+			})
+			var want []string
+			for _, name := range byNumbers[healthy.Name] {
+				want = append(want, fmt.Sprintf("{alertname=%q}", name))
+			}
+			r.check(t, r.expect(`group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1d]))`, want...))
+		})
+	}
+}
