@@ -135,8 +135,9 @@ func (v *verdict) formerCustomer(inbox []mail, erased time.Time) {
 	}
 }
 
-// lastingAlerts may fire at the end. They are about the machine of the test.
-var lastingAlerts = []string{"ChronosDiskFull"}
+// lastingAlerts may fire at the end. The disk is that of the test's machine. The times of findings are not compressed, so
+// the finding about the restore lasts a day.
+var lastingAlerts = []string{"ChronosDiskFull", "ChronosFinding"}
 
 // alerts checks that each trouble has raised its alarms, and that all is quiet in the end.
 func (v *verdict) alerts(incidents []incident, alerts []alert) {

@@ -40,7 +40,7 @@ func (w *week) carelessRollout() {
 		w.order(buyer, "kettle")
 	})
 	w.awaitRaised(nobody, orders)
-	w.diagnose("status", `handler "drip"`)
+	w.diagnose("why drip", `handler "drip"`) // status gives a deployment a whole minute
 	w.diagnose("why fulfill", "payload")
 	w.diagnose("changes --kind deployed", "deployed build")
 
