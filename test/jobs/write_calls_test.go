@@ -180,7 +180,6 @@ var writeCalls = []writeCall{
 	},
 	{
 		name: "DismissAll", level: raftfsm.Level7, refusal: chronos.ErrInvalid,
-		prepare: func(f *fixture) { f.trigger(chronos.TriggerRequest{Overlap: chronos.OverlapSkip}) },
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.DismissAll(ctx, chronos.Query{Job: f.id("job")}))
 		},
@@ -289,7 +288,7 @@ func newFixture(t *testing.T, s *chronos.Scheduler, name string, c writeCall) *f
 	return f
 }
 
-// addJobs adds the job "job", with two versions and two executions, and the job "paused".
+// addJobs adds the job "job", with two versions and three executions, and the job "paused".
 func (f *fixture) addJobs() {
 	job := f.newJob("job")
 	f.must(errOf(f.PutAll(f.ctx, []chronos.Job{job, f.newJob("paused")})))
@@ -300,6 +299,7 @@ func (f *fixture) addJobs() {
 	f.must(f.Pause(f.ctx, f.id("paused"), ""))
 	f.canceled, f.pending = f.trigger(chronos.TriggerRequest{}), f.trigger(chronos.TriggerRequest{})
 	f.must(f.Cancel(f.ctx, f.canceled))
+	f.trigger(chronos.TriggerRequest{Overlap: chronos.OverlapSkip})
 }
 
 func (f *fixture) must(err error) {
@@ -350,7 +350,7 @@ func (f *fixture) state() string {
 	executions := map[string]int{}
 	for x, err := range f.Executions(f.ctx, chronos.Query{Job: f.id("job")}) {
 		f.must(err)
-		executions[fmt.Sprint(x.Origin, " ", x.Status, " ", x.At)]++
+		executions[fmt.Sprint(x.Origin, " ", x.Status, x.Dismissed, " ", x.At)]++
 	}
 	for kind, n := range executions {
 		lines = append(lines, fmt.Sprintln(kind, n))
