@@ -172,7 +172,7 @@ browser: # the dashboard in headless Chromium
 	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -v .
 
 screenshots: # of the dashboard, for the docs; look at them
-	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestIncident|TestFormPicture' -renew -images $(CURDIR)/docs/images .
+	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestFormPicture' -renew -images $(CURDIR)/docs/images .
 
 ## Releases: see CONTRIBUTING.md
 

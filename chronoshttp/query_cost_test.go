@@ -53,6 +53,9 @@ func BenchmarkQueryCost(b *testing.B) {
 	r.measure("each further page", func() { last = r.list(chronos.Query{Limit: 50, After: last}) })
 	r.measure("what is running or pending", func() { r.list(chronos.Query{Status: []chronos.Status{chronos.StatusRunning, chronos.StatusPending}}) })
 	r.measure("the dashboard's list of jobs", func() { r.get("/jobs:summary?limit=100", "/jobs?failing=false&limit=100", "/cluster") })
+	r.measure("the dashboard's first page", func() {
+		r.get("/findings", "/cluster", "/kinds", "/activity", "/changes:notable?fold=true", "/groups?limit=10", "/groups?limit=10&oldest=true", "/jobs:scheduled?limit=12")
+	})
 	hour := time.Now().UTC().Add(time.Minute)
 	r.measure("the timeline of an empty hour", func() { r.get("/executions?limit=1000&from=" + hour.Format(time.RFC3339)) })
 	failures.EndedFrom = time.Now().Add(-24 * time.Hour)

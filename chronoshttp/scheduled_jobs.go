@@ -42,7 +42,7 @@ type scheduledJobJSON struct {
 
 	LastStatus chronos.Status  `json:"last_status,omitempty" doc:"of the run that has ended last, even if retention has removed it"`
 	LastEnd    time.Time       `json:"last_end,omitzero" doc:"its end"`
-	Runs       []executionJSON `json:"runs" doc:"its newest seven executions whose time has come, newest first"`
+	Runs       []executionJSON `json:"runs" doc:"its newest seven executions whose time has come, newest first; an older one that is still active takes the place of the seventh"`
 }
 
 // listScheduledJobs answers with the jobs that run by a schedule, their own or those of their groups.
@@ -168,8 +168,21 @@ func (c *call) lastRuns(job string) ([]executionJSON, error) {
 		}
 		runs = append(runs, showExecution(x, false))
 		if len(runs) == shownRuns {
-			break
+			return c.withOlderActive(job, runs)
 		}
 	}
 	return runs, nil
+}
+
+// withOlderActive lets an older execution that is still active replace the last of a job's runs. The due times that
+// are skipped for a hung run would otherwise hide it.
+func (c *call) withOlderActive(job string, runs []executionJSON) ([]executionJSON, error) {
+	oldest := &runs[len(runs)-1]
+	id, err := ledger.FirstActive(bridge.Of(c.sched()).Source, job)
+	if err != nil || id == "" || id >= oldest.ID {
+		return runs, err
+	}
+	x, err := c.sched().Execution(c.ctx, id)
+	*oldest = showExecution(x, false)
+	return runs, err
 }

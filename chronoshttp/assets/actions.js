@@ -1,7 +1,7 @@
 // What a user can do. Each action asks first.
 
 import { ask, toast } from './dialog.js';
-import { may, post } from './api.js';
+import { may, post, query } from './api.js';
 import { absolute, failures, h, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
 import { newKey } from './item.js';
@@ -129,6 +129,7 @@ const ends = {
   cancel: ['Cancel this execution?', 'Chronos asks its handler to stop. An execution that has not started ends at once.', 'Cancel execution', 'Canceling', 'Close'],
   terminate: ['Terminate this execution?', 'It ends in the history at once, even if its handler continues. What the handler reports later is rejected.', 'Terminate', 'Terminated'],
   redrive: ['Run this execution again?', 'It gets new attempts under the same ID.', 'Run again', 'Started again:'],
+  dismiss: ['Dismiss this execution?', 'It stops asking for attention, and stays in the history. The changes record your name.', 'Dismiss', 'Dismissed'],
   retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now', 'Due now:'],
 };
 
@@ -155,6 +156,15 @@ export function skipButton(job, after) {
   return job.state.next_due && button(back ? 'resume' : 'pause', back ? 'Do not skip' : 'Skip next run', async () => { if (await skip(job)) after(); }, { 'data-key': `skip ${job.id}` });
 }
 
+// dismissButton is for a job whose last run failed long ago. Retention may have removed that execution, and its button with it.
+export function dismissButton({ id, state: st }, after) {
+  const dismiss = () => ask({
+    title: `Dismiss all failures of ${id}?`, text: 'They stop asking for attention. The changes record your name.', confirm: 'Dismiss', fields: [note],
+    act: (v) => post(`/executions:dismiss${query({ job: id, stage: 'failed', note: v.note })}`),
+  });
+  return st.failures > 0 && !st.unrepaired && button('redrive', 'Dismiss failures', async () => { if (await dismiss()) after(); }, { 'data-key': `dismiss ${id}` });
+}
+
 export function jobButtons(job, after) {
   const run = (fn) => async () => { if (await fn(job)) after(); };
   const name = (verb, key) => ({ 'aria-label': `${verb} ${job.id}`, 'data-key': `${key || verb} ${job.id}` });
@@ -170,8 +180,8 @@ export function executionButtons(x, after) {
     return h('span', { class: 'buttons' }, awaitsRetry(x) && button('redrive', 'Retry now', run('retry'), name('Retry now')), moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
   const requested = x.origin === 'trigger' || (x.origin === 'follow' && x.reason === 'restore'); // can run again even if it never ran
-  if (requested ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status)) {
-    return h('span', { class: 'buttons' }, button('redrive', 'Run again', run('redrive'), name('Run again')));
-  }
-  return null;
+  const canRun = requested ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status);
+  const isLoss = [...failures, 'missed', 'dropped'].includes(x.status) || (requested && x.status === 'skipped');
+  const buttons = [canRun && button('redrive', 'Run again', run('redrive'), name('Run again')), isLoss && !x.dismissed && button('redrive', 'Dismiss', run('dismiss'), name('Dismiss'))].filter(Boolean);
+  return buttons.length ? h('span', { class: 'buttons' }, buttons) : null;
 }

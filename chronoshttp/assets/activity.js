@@ -6,7 +6,7 @@ import { get, query } from './api.js';
 import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
 import { groupsHref } from './groups.js';
 import { markList, placeMarks, readMarks } from './marks.js';
-import { compact, failed, succeeded, sum } from './numbers.js';
+import { attempts, compact, failed, failedAttempts, succeeded, sum } from './numbers.js';
 
 // periods have the name in the address, the label, the parameters of the API, and what one bar stands for.
 const periods = [['1h', 'Hour', '1h', '1m', 'minute'], ['24h', 'Day', '24h', '15m', '15 minutes'], ['7d', 'Week', '168h', '2h', '2 hours']];
@@ -25,22 +25,28 @@ export const extent = (items) => ({ from: Date.parse(items[0].from), to: Date.pa
 // activityCard shows the work of one kind, or of all kinds. It keeps its period in the address, and calls changed when the user picks another.
 export function activityCard(kind, changed) {
   let period = periods.find(([name]) => name === pageParams().get('last')) || periods[0];
+  let mayWiden = !pageParams().has('last');
   let items = []; let marks = { items: [] };
   const figures = h('div', { class: 'figures' }); const units = h('div', { class: 'units', 'aria-hidden': 'true' }); const changes = h('div'); const flags = h('div', { class: 'flags' });
   const bars = (color) => ({ paths: uPlot.paths.bars({ size: [0.72, 24] }), fill: color, width: 0, points: { show: false } });
   const plot = graph({
     height: 176, scales: { y: countScale(2), backlog: countScale(20) }, // a few that wait are no peak
     axes: [countAxis(), countAxis({ scale: 'backlog', side: 1, stroke: ink('warn'), grid: { show: false } })],
-    series: [bars(ink('work')), bars(ink('fault')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
+    series: [bars(ink('work')), bars(ink('retry')), bars(ink('fault')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
     tip: (i) => [tipPeriod(items[i]), tipLine('work', 'Succeeded', count(succeeded(items[i]))), tipLine('fault', 'Failed', count(failed(items[i]))),
-      items[i].retried > 0 && tipLine('blank', 'Retried', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
+      items[i].retried > 0 && tipLine('retry', 'Failed, with retries left', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
     drawn: (u) => placeMarks(flags, u, marks.items),
   });
   const tabs = periods.map((p) => h('button', { type: 'button', 'data-last': p[0], 'aria-pressed': String(p === period), on: { click: () => choose(p) } }, p[1]));
 
-  function choose(p) {
+  function setPeriod(p) {
     period = p;
+    mayWiden = false;
     tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', periods[i] === p));
+  }
+
+  function choose(p) {
+    setPeriod(p);
     setPageParams({ last: p[0] });
     changed();
   }
@@ -48,19 +54,25 @@ export function activityCard(kind, changed) {
   async function read() {
     const [, , last, step, per] = period;
     const activity = await get(`/activity${query({ kind, last, step })}`);
+    if (mayWiden && !activity.items.some((a) => attempts(a) + a.backlog > 0)) { // nightly jobs have done nothing in the last hour
+      setPeriod(periods[1]);
+      return read();
+    }
+    mayWiden = false;
     return { items: activity.items, per, marks: await readMarks(activity.items[0].from) };
   }
 
   // show draws the result of read. backlog is the current backlog.
   function show(found, backlog) {
     ({ items, marks } = found);
-    const good = sum(items, succeeded); const bad = sum(items, failed); const { from, to } = extent(items);
+    const good = sum(items, succeeded); const bad = sum(items, failed); const retried = sum(items, (a) => a.retried); const { from, to } = extent(items);
     const figure = (key, value, name, href) => h('a', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
       h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
     const ended = (stage) => executionsHref({ kind, stage, ended: period[0] });
-    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, 'failed', ended('failed')), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
-    plot.show([middles(items), items.map((a) => succeeded(a) + failed(a) || null), items.map((a) => failed(a) || null), items.map((a) => a.backlog)], {
-      from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
+    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, 'failed', ended('failed')),
+      retried > 0 && figure('retry', retried, 'retried', executionsHref({ kind, stage: 'retrying' })), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
+    plot.show([middles(items), ...[attempts, failedAttempts, failed].map((of) => items.map((a) => of(a) || null)), items.map((a) => a.backlog)], {
+      from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. ${plural(retried, 'attempt')} failed with retries left. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
     });
     swap(units, h('span', null, `per ${found.per}`), h('span', null, 'backlog'));
     swap(changes, markList(marks));

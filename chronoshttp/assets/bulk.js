@@ -1,4 +1,4 @@
-// Redrives, retries or cancels all executions that a filter selects: one question that names their number, then progress.
+// Redrives, dismisses, retries or cancels all executions that a filter selects: one question that names their number, then progress.
 
 import { count, h, path, plural, swap } from './dom.js';
 import { get, most, post, query } from './api.js';
@@ -14,6 +14,11 @@ const actions = {
     question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to', only: { replaced: false },
     text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy. Those that a newer trigger has replaced are left out.',
     rest: 'they have changed meanwhile, or cannot run again, like skipped due times and executions of a deleted job', none: 'None of them is left, apart from any that newer triggers have replaced.',
+  },
+  dismiss: {
+    question: (what) => `Dismiss ${what}?`, doing: 'Dismissing', done: 'Dismissed', bound: 'ended_to', only: { dismissed: false },
+    text: 'They stop asking for attention, and stay in the history. The changes record your name.',
+    rest: 'they have changed meanwhile, or were canceled', none: 'All of them are dismissed.',
   },
   retry: {
     question: (what) => `Retry ${what} now?`, doing: 'Retrying', done: 'Due now', bound: 'to', only: { awaits_retry: true },
@@ -60,7 +65,9 @@ async function cancelEach(ids, changed) {
 async function warningsOf(selection) {
   if (selection.stage === 'other') return ['Executions that somebody has canceled run, too. Due times that were skipped or missed need a backfill.'];
   const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
-  return lost > 0 ? [`${count(lost)} of them ${lost === 1 ? 'was' : 'were'} lost, and may have done the work already.`] : [];
+  const dismissed = await countOf({ ...selection, dismissed: true });
+  const were = (n) => plural(n, 'of them was', 'of them were');
+  return [lost > 0 && `${were(lost)} lost, and may have done the work already.`, dismissed > 0 && `${were(dismissed)} dismissed, and will run, too.`];
 }
 
 export function bulkBar(after) {

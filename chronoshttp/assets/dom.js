@@ -54,6 +54,9 @@ const two = (n) => String(n).padStart(2, '0');
 export const day = (t) => `${t.getFullYear()}-${two(t.getMonth() + 1)}-${two(t.getDate())}`;
 export const clock = (t, seconds = true) => `${two(t.getHours())}:${two(t.getMinutes())}${seconds ? `:${two(t.getSeconds())}` : ''}`;
 
+// localTime is the value of a field for a date and time.
+export const localTime = (t) => `${day(t)}T${clock(t)}`;
+
 // absolute is a time in the zone of the browser; without the day if that is today.
 export function absolute(t) {
   return day(t) === day(new Date(now())) ? clock(t) : `${day(t)} ${clock(t)}`;
@@ -108,12 +111,16 @@ const marks = {
   skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', retrying: '↻', idle: '·',
 };
 
+export const markOf = (kind) => marks[kind] || '·';
+
 export function chip(kind, text) {
-  return h('span', { class: `chip ${kind}` }, h('span', { class: 'mark', 'aria-hidden': 'true' }, marks[kind] || '·'), text || kind.replace('_', ' '));
+  return h('span', { class: `chip ${kind}` }, h('span', { class: 'mark', 'aria-hidden': 'true' }, markOf(kind)), text || kind.replace('_', ' '));
 }
 
 export const path = (id) => id.split('/').map(encodeURIComponent).join(id.split('/').some((p) => p === '' || p === '.' || p === '..') ? '~' : '/');
-export const jobLink = (id) => h('a', { href: `#/jobs/${encodeURIComponent(id)}`, class: 'id', 'data-key': `job ${id}` }, id);
+export const jobHref = (id) => `#/jobs/${encodeURIComponent(id)}`;
+export const kindHref = (name) => `#/kinds/${encodeURIComponent(name)}`;
+export const jobLink = (id) => h('a', { href: jobHref(id), class: 'id', 'data-key': `job ${id}` }, id);
 export const executionHref = (id) => `#/executions/${encodeURIComponent(id)}`;
 
 export function executionsHref(filter) {

@@ -96,7 +96,7 @@ function details(x) {
     x.progress && ['Progress', [`${count(x.progress.done)}${x.progress.total ? ` of ${count(x.progress.total)}` : ''}, `, at(x.progress.at)]],
     x.has_checkpoint && !x.steps && ['Checkpoint', 'A further attempt continues from it'],
     x.actor && ['Requested by', x.actor], x.note && ['Note', x.note], x.canceled_by && ['Canceled by', x.canceled_by], x.redriven_by && ['Run again by', x.redriven_by],
-    ['Definition', `version ${x.version}, generation ${x.generation}`],
+    x.dismissed_by && ['Dismissed by', x.dismissed_by], ['Definition', `version ${x.version}, generation ${x.generation}`],
     x.fencing_token > 0 && ['Fencing token', String(x.fencing_token)], ['ID', h('code', { class: 'clip' }, x.id)],
   ]);
 }

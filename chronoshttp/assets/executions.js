@@ -119,7 +119,7 @@ export function executionsPage() {
   // actOn returns the button for all executions of a filter, if their stage has an action.
   function actOn(filter, label, props, action = unfinished(filter.stage) ? 'cancel' : ['failed', 'other'].includes(filter.stage) && 'redrive') {
     const start = () => bulk.start({ action, selection: selectionOf(filter), noun: `${nouns[filter.stage]}execution`, words: inWords(filter) });
-    return action && may(action === 'retry' ? 'redrive' : action) && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
+    return action && may(action === 'cancel' ? 'cancel' : 'redrive') && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
   }
 
   function causesCard(filter, errors) {
@@ -129,7 +129,8 @@ export function executionsPage() {
         h('div', { class: 'faint' }, g.jobs === 1 ? jobLink(g.example.job) : plural(g.jobs, 'job'), g.last_end && [' · last ', when(g.last_end, false)], ' · ',
           h('a', { href: executionHref(g.example.id), 'data-key': `example ${g.pattern}` }, 'example'))),
       h('span', { class: 'buttons' }, filter.stage === 'retrying' && actOn({ ...filter, error: g.pattern }, () => 'Retry these now', { class: 'small', 'data-key': `retry ${g.pattern}` }, 'retry'),
-        actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` })));
+        actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }),
+        filter.stage === 'failed' && actOn({ ...filter, error: g.pattern }, () => 'Dismiss these', { class: 'small', 'data-key': `dismiss ${g.pattern}` }, 'dismiss')));
     return h('section', { class: 'card', id: 'causes' }, h('h2', null, filter.stage === 'failed' ? 'Failures by error' : 'Retries by error'), h('ul', { class: 'causes' }, errors.items.map(cause)),
       errors.count_is_floor && h('p', { class: 'faint remark' }, 'Only the newest 10,000 were grouped. Choose a job or a shorter period to see the others.'),
       errors.groups > errors.items.length && h('p', { class: 'more' }, groups < rowBound
@@ -146,7 +147,8 @@ export function executionsPage() {
       replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`)),
     (n.count > replaced || n.count_is_floor || (!replaced && found.items.length > 0)) && h('span', { class: 'buttons' },
       asked.stage === 'retrying' && actOn(asked, () => 'Retry now', { id: 'retry-all', 'data-key': 'retry all', class: 'primary' }, 'retry'),
-      actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' })));
+      actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }),
+      ['failed', 'other'].includes(asked.stage) && actOn(asked, () => 'Dismiss', { id: 'dismiss-all', 'data-key': 'dismiss all' }, 'dismiss')));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]

@@ -2,8 +2,7 @@
 
 import { complainIn, empty, h, swap } from './dom.js';
 import { pageParams } from './address.js';
-import { readGroups } from './attention.js';
-import { groupsCard } from './groups.js';
+import { groupsCard, readGroups } from './groups.js';
 import { kindLink } from './kinds.js';
 
 const bound = 100;

@@ -1,12 +1,12 @@
 // Groups that wait or are paused, and what a user can do with one.
 
-import { count, executionHref, executionsHref, h, jobLink, path, plural, span, swap, table, when } from './dom.js';
+import { count, executionHref, executionsHref, h, jobHref, jobLink, path, plural, span, swap, table, when } from './dom.js';
 import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
-import { ownKey, preview } from './item.js';
-import { ageOf, longWait } from './numbers.js';
+import { ownKey, preview, withPayloads } from './item.js';
+import { ageOf } from './numbers.js';
 import { pager } from './pager.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { statusText } from './status.js';
@@ -120,7 +120,13 @@ export function pausedGroupsCard(id, after) {
   return { node, update };
 }
 
-export const groupHref = ({ job, group }) => executionsHref({ job, group });
+// readGroups returns the largest and the oldest groups.
+export async function readGroups(kind, limit = 10) {
+  const [largest, oldest] = await Promise.all([undefined, true].map(async (old) => (await get(`/groups${query(withPayloads({ kind, oldest: old, limit }))}`)).items));
+  return { largest, oldest, all: [...new Map([...largest, ...oldest].map((g) => [JSON.stringify([g.job, g.group, g.node]), g])).values()] };
+}
+
+const groupHref = ({ job, group }) => executionsHref({ job, group });
 export const groupsHref = (filter) => `#/groups${query(filter)}`;
 
 function blocker({ blocker: x, paused, job, group }) {
@@ -133,8 +139,8 @@ function blocker({ blocker: x, paused, job, group }) {
 export const groupsTable = (groups, after) => table('Groups in which executions wait',
   ['Group', 'Job', { name: 'Waiting', class: 'right' }, { name: 'Oldest', class: 'right' }, 'Behind', { name: 'Actions', hidden: true, class: 'end' }], groups.map((g) => [
     h('div', { class: 'item' }, h('a', { href: groupHref(g), class: g.group ? 'group id' : 'faint', 'data-key': `group ${g.job} ${g.group}` }, g.group || 'no group'), g.node && h('span', { class: 'faint' }, ` on ${g.node}`)),
-    h('div', { class: 'item' }, jobLink(g.job)), h('span', { class: 'num strong' }, count(g.backlog)), h('span', { class: `num nowrap ${ageOf(g) >= longWait ? 'late' : ''}` }, span(ageOf(g))), blocker(g),
-    g.paused ? h('a', { href: g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`, class: 'chip paused', 'data-key': `pause of ${g.job} ${g.group}` }, 'paused') : g.group && groupButtons(g.job, g.group, null, after),
+    h('div', { class: 'item' }, jobLink(g.job)), h('span', { class: 'num strong' }, count(g.backlog)), h('span', { class: 'num nowrap' }, span(ageOf(g))), blocker(g),
+    g.paused ? h('a', { href: g.group ? groupHref(g) : jobHref(g.job), class: 'chip paused', 'data-key': `pause of ${g.job} ${g.group}` }, 'paused') : g.group && groupButtons(g.job, g.group, null, after),
   ]), { class: 'groups' });
 
 // groupsCard shows up to limit of the largest or the oldest groups, of one kind or of all kinds, and a link if there are more.

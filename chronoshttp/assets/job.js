@@ -2,9 +2,10 @@
 
 import { at, chip, complainIn, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
-import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
+import { cancelBackfill, dismissButton, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
+import { about as findingsAbout, findingsCard, readFindings } from './findings.js';
 import { schedulesCard } from './group_schedules.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { withPayloads } from './item.js';
@@ -28,7 +29,7 @@ export function jobPage(id) {
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
   const again = () => update().catch(complainIn(error));
-  const groups = pausedGroupsCard(id, again); const schedules = schedulesCard(id, again);
+  const groups = pausedGroupsCard(id, again); const schedules = schedulesCard(id, again); const attention = findingsCard();
 
   function draw() {
     const ran = xs.filter((x) => attemptsMade(x) > 0);
@@ -84,7 +85,7 @@ export function jobPage(id) {
     body.hidden = false;
     xs = history.items.slice(0, 100);
     swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
-      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
+      job ? h('span', { class: 'buttons' }, dismissButton(job, again), skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job, cluster));
     about.parentElement.hidden = !job;
     swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
@@ -98,9 +99,11 @@ export function jobPage(id) {
     drawVersions(list, job);
     swap(backfills, job && await backfillsOf(id, again));
     swap(changes, await changesOf(id, cluster.restored));
+    const findings = findingsAbout(await readFindings(), 'job', id); // last, so that the buttons work even if this fails
+    attention.show(findings.filter((f) => f.code !== 'failing' || !job?.state.unrepaired)); // those have a notice
   }
 
-  const body = h('div', { hidden: true }, trouble, groups.node, schedules.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
+  const body = h('div', { hidden: true }, attention.node, trouble, groups.node, schedules.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
     h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', plots.node), section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(lanes, draw);
   return {

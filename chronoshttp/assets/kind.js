@@ -3,25 +3,25 @@
 import { complainIn, count, empty, executionsHref, h, jobLink, plural, setNow, span, swap, table } from './dom.js';
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
-import { attentionCard, ofErrors, ofGroups, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
 import { byJobCard } from './by_job.js';
-import { groupsCard } from './groups.js';
+import { about, findingsCard, readFindings } from './findings.js';
+import { groupsCard, readGroups } from './groups.js';
 import { withPayloads } from './item.js';
-import { jobsHref, kindHref, kindName, trendOf, withGroups } from './kinds.js';
+import { jobsHref, kindName, trendOf, withGroups } from './kinds.js';
 import { ledger } from './ledger.js';
-import { ageOf, paceOf, readKinds, whyNotCounted } from './numbers.js';
+import { ageOf, medianOf, readKinds, takes, whyNotCounted } from './numbers.js';
 import { periodPlots } from './period_plots.js';
 import { jobState, waitNames, whenText } from './status.js';
 import { tile } from './tiles.js';
 
-const rows = 5; // of jobs, of executions, and of errors
+const rows = 5; // of jobs, and of executions
 
 export function kindPage(name) {
   let turn = 0;
   const error = h('div'); const links = h('p', { class: 'links' }); const tiles = h('div', { class: 'tiles', id: 'state' });
   const jobs = h('section', { class: 'card', id: 'jobs', hidden: true }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
   const again = () => update().catch(complainIn(error));
-  const attention = attentionCard(5); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
+  const attention = findingsCard(); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
   const byJob = byJobCard(name, again);
 
   async function update() {
@@ -34,14 +34,13 @@ export function kindPage(name) {
         : h('p', { class: 'notice' }, whyNotCounted(st), ' ', h('a', { href: '#/' }, 'See the overview')));
       return;
     }
-    const [graph, lines, errors, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows), get(`/executions${query(withPayloads({ kind: name, limit: rows }))}`)]);
+    const [graph, lines, findings, newest] = await Promise.all([activity.read(), readGroups(name), readFindings(), get(`/executions${query(withPayloads({ kind: name, limit: rows }))}`)]);
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error); swap(absent);
     body.hidden = false;
     const [kind] = withGroups([found], lines.all);
-    const own = st.waiting.filter((w) => (w.kind || w.handler) === name);
-    attention.show([...ofStranded(own), ...ofGroups(lines.all, name), ...ofErrors(errors, lines.all, name), ...ofKinds([kind], own).map((c) => (c.href === kindHref(name) ? { ...c, href: null } : c))]);
+    attention.show(about(findings, 'kind', name), kinds);
     swap(links, h('a', { href: jobsHref({ kind: name }), 'data-key': 'jobs' }, plural(kind.jobs, 'job')), h('a', { href: executionsHref({ kind: name }), 'data-key': 'executions' }, 'Executions'),
       h('a', { href: executionsHref({ kind: name, stage: 'failed' }), 'data-key': 'failures' }, 'Failures by error'));
     swap(tiles, stateOf(kind));
@@ -68,13 +67,13 @@ export function kindPage(name) {
 const listHead = (title, link) => h('div', { class: 'listhead' }, h('div', null, h('h2', null, title)), h('div', { class: 'links' }, link));
 
 function stateOf(kind) {
-  const pace = paceOf(kind);
+  const earlier = medianOf(kind.last_week);
   const causes = Object.entries(kind.waiting).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a).map(([what, n]) => h('div', null, `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`));
   return [
     tile('Backlog', count(kind.backlog), causes),
     tile('Oldest', kind.backlog ? span(ageOf(kind)) : '–', kind.backlog > 0 && trendOf(kind).text),
     tile('Running', count(kind.running), kind.retrying > 0 && `${plural(kind.retrying, 'waits', 'wait')} for a retry`),
     tile('Booked for later', count(kind.booked), kind.sleeping > 0 && plural(kind.sleeping, 'sleeps', 'sleep')),
-    tile('Takes, median', pace ? span(pace.takes) : '–', pace?.took !== undefined && `${span(pace.took)} last week`),
+    tile('Takes, median', takes(kind) ?? '–', earlier && `${earlier} last week`),
   ];
 }

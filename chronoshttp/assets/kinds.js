@@ -1,17 +1,17 @@
 // Kinds of work as a table: a handler, or the host of webhooks, is one row, however many jobs it has.
 
-import { clock, count, failures, h, now, plural, relative, span, table } from './dom.js';
+import { clock, count, failures, h, kindHref, now, plural, relative, span, table } from './dom.js';
 import { query } from './api.js';
-import { ageOf, endedAs, failed, longWait, paceOf, ran, rounded, share, sum } from './numbers.js';
+import { about, findingMark } from './findings.js';
+import { ageOf, attempts, failed, failedAttempts, medianOf, recentOf, rounded, share, sum, takes } from './numbers.js';
 
 const specialNames = new Map([['*', 'all other kinds'], ['webhook:', 'webhooks with secret URLs']]);
 
 export const kindName = (name) => specialNames.get(name) ?? name;
-export const kindHref = (name) => `#/kinds/${encodeURIComponent(name)}`;
 export const kindLink = (name) => h('a', { href: kindHref(name), class: 'id', 'data-key': `kind ${name}` }, kindName(name));
 export const jobsHref = (filter) => `#/jobs${query(filter)}`;
 
-export const isBlocked = ({ blocker: x }) => Boolean(x) && (x.stage === 'retrying' || failures.includes(x.status));
+const isBlocked = ({ blocker: x }) => Boolean(x) && (x.stage === 'retrying' || failures.includes(x.status));
 
 // withGroups adds to each kind how much of its backlog is in groups that are blocked, and in those that are paused. The
 // first item of a paused group is a part of the backlog, too.
@@ -23,10 +23,10 @@ export const withGroups = (kinds, groups) => kinds.map((k) => {
 // trendOf says whether a backlog grows or shrinks. If most of the backlog is stuck, its pace says nothing about its end.
 export function trendOf(kind) {
   const { backlog: all, waiting: { paused = 0, instant = 0 } } = kind; const perMinute = kind.growth * 60;
-  if (kind.blocked > all / 2) return { sign: '■', text: 'blocked', verb: 'is ', worrying: true };
-  if (Math.max(kind.held, paused + instant) > all / 2) return { sign: '‖', text: 'held by a pause', verb: 'is ' };
-  if (kind.done_at) return { sign: '↘', text: doneText(new Date(Math.max(Date.parse(kind.done_at), now() + 1000))), verb: 'is ' };
-  return { verb: '', worrying: true, ...(perMinute >= 0.5 ? { sign: '↗', text: `grows by ${rounded(perMinute)} a minute` } : { sign: '→', text: 'does not shrink' }) };
+  if (kind.blocked > all / 2) return { sign: '■', text: 'blocked' };
+  if (Math.max(kind.held, paused + instant) > all / 2) return { sign: '‖', text: 'held by a pause' };
+  if (kind.done_at) return { sign: '↘', text: doneText(new Date(Math.max(Date.parse(kind.done_at), now() + 1000))) };
+  return perMinute >= 0.5 ? { sign: '↗', text: `grows by ${rounded(perMinute)} a minute` } : { sign: '→', text: 'does not shrink' };
 }
 
 const doneText = (t) => `done ${relative(t)}${t - now() < 86_400_000 ? `, at ${clock(t, false)}` : ''}`;
@@ -34,43 +34,41 @@ const doneText = (t) => `done ${relative(t)}${t - now() < 86_400_000 ? `, at ${c
 const none = () => h('span', { class: 'faint none' }, '–');
 const figure = (text, tone) => h('span', { class: `num ${tone || ''}` }, text);
 
+// hasTrend reports whether a backlog is old enough to have one.
+const hasTrend = (kind) => ageOf(kind) >= 10_000;
+
 function backlog(kind) {
   if (!kind.backlog) return [none(), none(), none()];
-  if (ageOf(kind) < 10_000) return [figure(count(kind.backlog)), figure(`${Math.round(ageOf(kind) / 1000)} s`), none()]; // too young for a trend
-  const old = ageOf(kind) >= longWait; const trend = trendOf(kind);
-  return [figure(count(kind.backlog), 'strong'), figure(span(ageOf(kind)), old && 'late'),
-    h('span', { class: old && trend.worrying ? 'late' : 'faint' }, h('span', { 'aria-hidden': 'true' }, `${trend.sign} `), trend.text)];
+  if (!hasTrend(kind)) return [figure(count(kind.backlog)), figure(`${Math.round(ageOf(kind) / 1000)} s`), none()];
+  const trend = trendOf(kind);
+  return [figure(count(kind.backlog), 'strong'), figure(span(ageOf(kind))), h('span', { class: 'faint' }, h('span', { 'aria-hidden': 'true' }, `${trend.sign} `), trend.text)];
 }
 
-function rate({ last_hour: hour, last_day: today }) {
-  if (ran(hour) > 0) return figure(`${count(ran(hour))}/h`);
-  return ran(today) > 0 ? figure(`${count(ran(today))}/day`, 'faint') : none();
+// rates returns how many attempts end, and how many of them fail, whether or not a retry follows.
+function rates(kind) {
+  const { period, rate, unit } = recentOf(kind);
+  const failing = failedAttempts(period) > 0 && figure(share(failedAttempts(period), attempts(period)), 'wrong');
+  const earlier = !failing && failed(kind.last_hour) > 0 && `${count(failed(kind.last_hour))} in the last hour`;
+  const note = kind.retrying > 0 ? `${count(kind.retrying)} to retry` : earlier;
+  return [attempts(kind.last_day) > 0 ? figure(`${rounded(rate)}/${unit}`) : none(), failing || note ? [failing, note && h('span', { class: 'faint note' }, ` ${note}`)] : none()];
 }
 
-// failureShare returns the share of failed executions, in the same period as the rate.
-function failureShare({ last_hour: hour, last_day: today }) {
-  const period = ran(hour) > 0 ? hour : today;
-  return failed(period) > 0 ? figure(share(failed(period), ran(period)), 'wrong') : none();
+function durations(kind, findings) {
+  const [recent, earlier] = [takes(kind), medianOf(kind.last_week)];
+  return [recent ? figure(recent, findings.some((f) => f.code === 'slower') && 'late') : none(), earlier ? figure(earlier, 'faint') : none()];
 }
 
-function duration(kind) {
-  const pace = paceOf(kind);
-  if (!pace) return [none(), none()];
-  const change = pace.slower ? h('span', { class: 'late' }, `${rounded(pace.factor)}× slower`)
-    : pace.faster ? h('span', { class: 'faint' }, `${rounded(1 / pace.factor)}× faster`)
-      : h('span', { class: 'faint none' }, pace.took === undefined ? 'nothing to compare' : 'as usual');
-  return [figure(span(pace.takes)), change];
-}
-
-// byUrgency puts the kinds first that somebody should look at, and then the busy ones.
-export function byUrgency(kinds) {
-  const rank = (k) => [ageOf(k) >= longWait, endedAs(k.last_hour, [...failures, 'missed', 'dropped']) > 0, paceOf(k)?.slower, ran(k.last_day)].map((v) => Number(v || 0));
-  const ranks = new Map(kinds.map((k) => [k, rank(k)]));
-  return kinds.toSorted((a, b) => ranks.get(b).map((v, i) => v - ranks.get(a)[i]).find(Boolean) || 0);
+// byUrgency sorts kinds as their findings are sorted. The others follow: those with failed attempts, those with a backlog, and then the busy ones.
+export function byUrgency(kinds, findings = []) {
+  const named = findings.map((f) => f.subject.kind);
+  const place = (k) => (named.includes(k.name) ? named.indexOf(k.name) : named.length);
+  return kinds.toSorted((a, b) => place(a) - place(b) || failedAttempts(b.last_hour) - failedAttempts(a.last_hour) || hasTrend(b) - hasTrend(a) || attempts(b.last_day) - attempts(a.last_day));
 }
 
 const right = (name) => ({ name, class: 'right' });
 
-export const kindsTable = (kinds) => table('Kinds of work, those that need attention first',
-  ['Kind', right('Backlog'), right('Oldest'), { name: 'Trend', class: 'bare' }, right('Rate'), right('Failed'), right('Takes'), { name: 'Against last week', class: 'bare' }],
-  kinds.map((k) => [[kindLink(k.name), ' ', h('span', { class: 'faint note nowrap' }, plural(k.jobs, 'job'))], ...backlog(k), rate(k), failureShare(k), ...duration(k)]), { class: 'kinds' });
+const row = (k, findings) => [[kindLink(k.name), ' ', h('span', { class: 'faint note nowrap' }, plural(k.jobs, 'job')), ' ', findingMark(findings)], ...backlog(k), ...rates(k), ...durations(k, findings)];
+
+export const kindsTable = (kinds, findings) => table('Kinds of work, those that need attention first',
+  ['Kind', right('Backlog'), right('Oldest'), { name: 'Trend', class: 'bare' }, right('Attempts'), right('Failed'), right('Takes'), right('Last week')],
+  kinds.map((k) => row(k, about(findings, 'kind', k.name))), { class: 'kinds brief' });

@@ -1,6 +1,6 @@
-// What the counts of a kind of work mean: rates, shares, trends.
+// What the counts of a kind of work mean: rates, shares, medians.
 
-import { count, failures, now } from './dom.js';
+import { count, failures, now, span } from './dom.js';
 import { get } from './api.js';
 
 const countedFrom = 6; // the feature level
@@ -20,16 +20,20 @@ export function whyNotCounted(status) {
   return `Kinds of work are counted from feature level ${countedFrom} on, and the cluster uses ${status.level}.`;
 }
 
+// isLarge reports whether a kind has so many jobs that the first page treats them as one, as /jobs:scheduled does.
+export const isLarge = (name, kinds) => kinds.some((k) => k.name === name && k.jobs > 50);
+
 const units = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, 'µs': 1e-3, ns: 1e-6 };
 
 // millis reads a duration of the API, such as 1m30s.
 export const millis = (text) => [...text.matchAll(/([\d.]+)([^\d.]+)/g)].reduce((total, [, n, unit]) => total + n * units[unit], 0);
 
 export const sum = (all, of) => all.reduce((total, one) => total + of(one), 0);
-export const endedAs = (activity, statuses) => sum(statuses, (status) => activity.ended[status] || 0);
+const endedAs = (activity, statuses) => sum(statuses, (status) => activity.ended[status] || 0);
 export const succeeded = (activity) => endedAs(activity, ['succeeded']);
 export const failed = (activity) => endedAs(activity, failures);
-export const ran = (activity) => succeeded(activity) + failed(activity);
+export const failedAttempts = (activity) => failed(activity) + activity.retried;
+export const attempts = (activity) => succeeded(activity) + failedAttempts(activity);
 
 export const compact = (n) => n.toLocaleString('en', { notation: 'compact', maximumFractionDigits: 1 }).replace('K', 'k');
 export const rounded = (n) => (n < 10 ? String(Number(n.toFixed(1))) : count(Math.round(n)));
@@ -44,20 +48,19 @@ export function share(part, whole) {
 // ageOf is how long the oldest of a backlog has waited.
 export const ageOf = ({ since }) => (since ? Math.max(0, now() - Date.parse(since)) : 0);
 
-// longWait is the age from which a backlog needs attention, as for the alert ChronosQueueOld.
-export const longWait = 5 * 60_000;
+const enough = 5; // attempts that give a rate and a median
+const steady = 60; // attempts an hour, from which minutes without any mean that the work has stopped
 
-const enough = 5; // attempts whose median says something
-const noticeable = 100; // milliseconds
-
-// paceOf compares the median running time of a kind with that of the week before. A kind that has hardly run in the
-// last hour is judged by its last day. It is null if nothing has run.
-export function paceOf({ last_hour: hour, last_day: today, last_week: week }) {
-  const { run } = hour.run.count >= enough || hour.run.count === today.run.count ? hour : today;
-  if (!run.count) return null;
-  const takes = millis(run.p50);
-  if (run.count < enough || week.run.count < enough) return { takes };
-  const took = millis(week.run.p50); const factor = Math.max(takes, 1) / Math.max(took, 1);
-  const differs = Math.abs(takes - took) >= noticeable;
-  return { takes, took, factor, slower: differs && factor >= 2, faster: differs && factor <= 0.5 };
+// recentOf returns the shortest period that says something about a kind, its attempts for each unit, and that unit.
+export function recentOf({ last_minutes: minutes, last_hour: hour, last_day: today }) {
+  if (attempts(minutes) >= enough || attempts(hour) >= steady) return { period: minutes, rate: (60_000 * attempts(minutes)) / (Date.parse(minutes.to) - Date.parse(minutes.from)), unit: 'min' };
+  return attempts(hour) > 0 ? { period: hour, rate: attempts(hour), unit: 'h' } : { period: today, rate: attempts(today), unit: 'day' };
 }
+
+// medianOf returns the median running time in the first of some periods that has attempts, as a text.
+export function medianOf(...periods) {
+  const run = periods.find((p) => p.run.count > 0)?.run;
+  return run && span(millis(run.p50));
+}
+
+export const takes = (kind) => medianOf(kind.last_minutes, kind.last_hour, kind.last_day);

@@ -3,70 +3,97 @@
 import { complainIn, count, empty, executionsHref, h, now, plural, setNow, swap, when } from './dom.js';
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
-import { attentionCard, ofBacklog, ofCluster, ofErrors, ofGroups, ofJobs, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
-import { groupsHref, groupsTable } from './groups.js';
+import { about, findingsCard, readFindings, verdictOf } from './findings.js';
+import { groupsHref, groupsTable, readGroups } from './groups.js';
 import { newJobLink } from './job_actions.js';
 import { byUrgency, jobsHref, kindsTable, withGroups } from './kinds.js';
 import { ifCounted, sum, whyNotCounted } from './numbers.js';
+import { readScheduled, scheduledTable } from './scheduled.js';
 
-const kindsAtFirst = 6; const concernsAtFirst = 5;
+const kindsAtFirst = 6; const scheduledAtFirst = 12; const scheduledAtMost = 100;
 
 export function overviewPage() {
-  let allKinds = false; let turn = 0;
+  let allKinds = false; let allScheduled = false; let turn = 0;
   const error = h('div'); const verdict = h('h1', null, 'Overview'); const facts = h('p', { class: 'faint' });
   const kept = h('section', { class: 'card', id: 'kept', hidden: true }); const work = h('section', { class: 'card flush', id: 'kinds', 'aria-label': 'Kinds of work', hidden: true });
+  const timetable = h('section', { class: 'card flush', id: 'scheduled', 'aria-label': 'Scheduled jobs', hidden: true });
   const again = () => update().catch(complainIn(error));
-  const attention = attentionCard(concernsAtFirst); const activity = activityCard(undefined, again);
+  const attention = findingsCard(); const activity = activityCard(undefined, again);
   activity.node.hidden = true;
 
-  async function read() {
+  async function read(found) {
     const status = get('/cluster');
     const numbers = status.then(async (st) => await ifCounted(st, () => Promise.all([get('/kinds'), activity.read()])) || [{ items: [] }, null, await readKept()]);
-    return Promise.all([status, readGroups(), readErrors(), numbers]);
+    const scheduled = Promise.all([found, numbers]).then(([findings, [kinds]]) => readScheduled(findings, kinds.items, allScheduled ? scheduledAtMost : scheduledAtFirst));
+    return Promise.all([found, status, readGroups(), scheduled, numbers]);
   }
 
   async function update() {
-    const mine = ++turn;
-    const [st, groups, errors, [{ items }, graph, history]] = await read().catch((e) => { judge('unknown', 'The state is unknown'); throw e; });
+    const mine = ++turn; const found = readFindings();
+    const [findings, st, groups, scheduled, [{ items }, graph, history]] = await read(found).catch(async (e) => {
+      judge(await found.catch(() => null)); // a finding may say why the rest cannot be read
+      throw e;
+    });
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error);
-    const kinds = byUrgency(withGroups(items, groups.all));
-    const concerns = [...ofCluster(st), ...ofStranded(st.waiting), ...ofGroups(groups.all), ...ofErrors(errors, groups.all), ...ofJobs(st),
-      ...(graph ? ofKinds(kinds, st.waiting) : ofBacklog(groups.all, st.waiting))];
-    if (concerns.length) judge(concerns.some((c) => c.tone === 'bad') ? 'bad' : 'warn', `${plural(concerns.length, 'thing needs', 'things need')} attention`);
-    else judge('good', st.partial ? 'None of your work has failed or is blocked' : 'All is well');
+    const kinds = byUrgency(withGroups(items, groups.all), findings);
+    judge(findings, st, kinds);
     swap(facts, factsOf(st, graph && kinds).flatMap((fact, i) => [i > 0 && ' · ', h('span', { class: 'nowrap' }, fact)]));
-    attention.show(concerns);
+    drawScheduled(scheduled, findings);
     activity.node.hidden = !graph || !kinds.length; kept.hidden = Boolean(graph); work.hidden = !graph && !groups.largest.length;
     if (!graph) {
       swap(kept, keptCounts(history, st));
       swap(work, groupsTable(groups.largest, again), h('p', { class: 'foot' }, h('a', { href: groupsHref({}) }, 'All groups that wait')));
-      return;
+    } else if (kinds.length) {
+      activity.show(graph, sum(kinds, (k) => k.backlog));
+      drawKinds(kinds.filter((k) => needsRow(k, scheduled, findings)), findings);
+    } else {
+      swap(work, empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'), h('p', { class: 'foot first' }, newJobLink()));
     }
-    if (kinds.length) activity.show(graph, sum(kinds, (k) => k.backlog));
-    drawKinds(kinds);
   }
 
-  function judge(tone, text) {
+  function judge(findings, st, kinds) {
+    const [tone, text] = verdictOf(findings, st);
     verdict.className = `verdict ${tone}`;
     swap(verdict, text);
+    attention.show(findings ?? [], kinds);
   }
 
-  function drawKinds(kinds) {
-    if (!kinds.length) { swap(work, empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'), h('p', { class: 'foot first' }, newJobLink())); return; }
-    const more = h('button', { type: 'button', class: 'plain', 'data-key': 'more kinds', 'aria-expanded': String(allKinds), on: { click: () => { allKinds = !allKinds; drawKinds(kinds); } } }, allKinds ? 'Show fewer' : `Show all ${kinds.length} kinds`);
-    swap(work, kindsTable(allKinds ? kinds : kinds.slice(0, kindsAtFirst)), kinds.length > kindsAtFirst && h('p', { class: 'foot' }, more));
+  // drawKinds shows each kind that has a finding, however many they are.
+  function drawKinds(kinds, findings) {
+    const first = kinds.filter((k, i) => i < kindsAtFirst || about(findings, 'kind', k.name).length > 0);
+    work.hidden = !kinds.length;
+    swap(work, kindsTable(allKinds ? kinds : first, findings),
+      kinds.length > first.length && foldButton('kinds', allKinds, `Show all ${kinds.length} kinds`, () => { allKinds = !allKinds; drawKinds(kinds, findings); }));
   }
 
-  const search = h('input', { type: 'search', id: 'find', placeholder: 'Find a job, group or key', 'aria-label': 'Find a job, group or key', autocomplete: 'off' });
+  function drawScheduled({ items, kinds }, findings) {
+    const total = sum(Object.values(kinds), Number);
+    timetable.hidden = !total;
+    swap(timetable, scheduledTable(items, findings),
+      (allScheduled || total > items.length) && foldButton('scheduled', allScheduled, `Show ${total > scheduledAtMost ? `${scheduledAtMost} of` : 'all'} ${count(total)} scheduled jobs`, () => { allScheduled = !allScheduled; again(); }));
+  }
+
+  const search = h('input', { type: 'search', id: 'find', placeholder: 'Find a job, group, key or execution', 'aria-label': 'Find a job, group, key or execution', autocomplete: 'off' });
   return {
     title: 'Overview', error, update, leave: activity.stop,
     node: h('div', { class: 'overview' },
       h('div', { class: 'head' }, h('div', null, verdict, facts),
         h('form', { role: 'search', on: { submit: (e) => { e.preventDefault(); location.hash = jobsHref({ q: search.value.trim() }); } } }, search)),
-      error, h('div', { class: 'pair' }, attention.node, activity.node, kept), work),
+      error, h('div', { class: 'pair' }, attention.node, activity.node, kept), work, timetable),
   };
+}
+
+const foldButton = (what, open, label, click) => h('p', { class: 'foot' },
+  h('button', { type: 'button', class: 'plain', 'data-key': `more ${what}`, 'aria-expanded': String(open), on: { click } }, open ? 'Show fewer' : label));
+
+// needsRow reports whether a kind has more to say than the rows of its scheduled jobs.
+function needsRow(kind, scheduled, findings) {
+  const rows = scheduled.items.filter((job) => job.kind === kind.name);
+  const hasItems = kind.backlog + kind.retrying + kind.booked > kind.jobs || (kind.last_day.run.count > 0 && rows.some((job) => job.schedules > 0));
+  const hasOwnFinding = about(findings, 'kind', kind.name).some((f) => f.code === 'slower' || !rows.some((job) => job.id === f.subject.job));
+  return scheduled.kinds[kind.name] !== kind.jobs || hasItems || kind.last_hour.retried > 0 || hasOwnFinding;
 }
 
 // factsOf lists what there is, whether or not all is well.
@@ -74,6 +101,7 @@ function factsOf(st, kinds) {
   const members = st.members.filter((m) => !m.removed); const up = members.filter((m) => !m.expired).length;
   return [
     h('a', { href: '#/jobs', 'data-key': 'jobs' }, kinds ? plural(sum(kinds, (k) => k.jobs), 'job') : 'Jobs'),
+    kinds?.length > 0 && h('a', { href: '#/kinds', 'data-key': 'kinds' }, plural(kinds.length, 'kind')),
     kinds && `${count(sum(kinds, (k) => k.running))} running`,
     h('a', { href: '#/cluster', 'data-key': 'nodes' }, st.stale ? `${plural(members.length, 'node')}, state unknown` : st.clustered ? `${up} of ${plural(members.length, 'node')} up` : 'a single process'),
     st.backup?.newest && ['backup ', when(st.backup.newest, false)],

@@ -1,12 +1,12 @@
 // What the pages say about the restore of a backup.
 
-import { at, clock, day, executionsHref, h, now, plural } from './dom.js';
+import { at, executionsHref, h, localTime, now, plural } from './dom.js';
 
 const loudFor = 24 * 3_600_000; // afterwards only the page of the cluster mentions a restore
 
 // endedByHref returns the address of the executions that a restore has ended. They all end at the time of the restore.
 function endedByHref(r, stage, status) {
-  const local = (ms) => `${day(new Date(ms))}T${clock(new Date(ms))}`;
+  const local = (ms) => localTime(new Date(ms));
   return executionsHref({ stage, status, ended: 'between', from: local(Date.parse(r.at)), to: local(Date.parse(r.at) + 1000) });
 }
 
@@ -20,6 +20,6 @@ export const restoreText = (r) => [
 ];
 
 // needsLook reports whether a restore of the last day has left something out.
-export const needsLook = (r) => Boolean(r) && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
+const needsLook = (r) => Boolean(r) && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
 
 export const restoreNotice = (r) => needsLook(r) && h('p', { class: `notice ${r.complete ? 'warn' : 'bad'}` }, restoreText(r));

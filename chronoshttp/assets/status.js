@@ -39,6 +39,7 @@ export function statusText(x) {
   if (x.reason === 'postponed') return 'postponed'; // an attempt
   if (x.status === 'running') return x.progress ? `running, ${progressText(x.progress)}` : 'running';
   const text = x.status === 'pending' ? pendingText(x) : words(x.status) + (x.reason ? ` (${words(x.reason)})` : '');
+  if (x.dismissed) return `${text}, dismissed`;
   return x.missing ? `${text}: ${lack(x.missing)}` : text;
 }
 

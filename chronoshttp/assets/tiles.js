@@ -1,7 +1,7 @@
 // Single figures in boxes, and those that describe the scheduler.
 
 import { count, h, plural, span, when } from './dom.js';
-import { ageOf, longWait } from './numbers.js';
+import { ageOf } from './numbers.js';
 
 export function tile(name, value, more, kind) {
   return h('div', { class: `tile ${kind || ''}` }, h('div', { class: 'name' }, name), h('div', { class: 'value' }, value), more && h('div', { class: 'faint' }, more));
@@ -18,7 +18,7 @@ export function statusTiles(st) {
   return [
     tile('Due next', when(st.next_due), null),
     st.stale ? tile('Running', 'unknown') : tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    !st.partial && tile('Backlog', count(waiting), nobody ? 'no node can run some of them' : age > 0 && `the oldest for ${span(age)}`, nobody || age >= longWait ? 'warn' : ''),
+    !st.partial && tile('Backlog', count(waiting), nobody ? 'no node can run some of them' : age > 0 && `the oldest for ${span(age)}`, nobody ? 'warn' : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),

@@ -60,13 +60,13 @@ export function weekView() {
       return;
     }
     drawMap();
-    swap(busy, table('Busiest minutes', ['Minute', { name: 'Due', class: 'right' }], sim.busiest.map((b) => [at(b.at), h('span', { class: 'num' }, count(b.count))])));
+    swap(busy, table('Busiest minutes', ['Minute', { name: 'Due', class: 'right' }], sim.busiest.map((b) => [at(b.at), h('span', { class: 'num' }, count(b.count))]), { class: 'brief' }));
     swap(shifts, sim.clock.length > 0 && section('Clock changes', table('Clock changes', ['Job', 'When', 'Zone', 'Times', 'What happens'], sim.clock.slice(0, most).map((c) => [jobLink(c.job), at(c.at), c.zone,
       c.times === 1 ? c.first : `${c.first} and ${plural(c.times - 1, 'other')}`, c.what])),
     sim.clock.length > most && h('p', { class: 'faint' }, `and at least ${count(sim.clock.length - most)} more.`)));
     const shown = sim.jobs.slice(0, most);
     swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Notes'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
-      [j.schedules > 0 && `${plural(j.schedules, 'group schedule')}${j.sampled ? ', estimated from a sample' : ''}`, j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
+      [j.schedules > 0 && `${plural(j.schedules, 'group schedule')}${j.sampled ? ', estimated from a sample' : ''}`, j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))]), { class: 'brief' }),
     sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due as often or less${sim.sampled ? ', in the sample' : ''}.`));
   }
 

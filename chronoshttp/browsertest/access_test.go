@@ -41,6 +41,8 @@ func TestDashboardOfOneTeam(t *testing.T) {
 	held := s.trigger("billing/remind", chronos.TriggerRequest{Group: "of-billing/remind"})[0]
 	s.trigger("hr/payroll", chronos.TriggerRequest{Group: "of-hr/payroll"})
 	b.open(server.URL+"/", "")
+	b.has("h1", "None of your jobs needs attention")
+	b.has("#scheduled", "billing/remind")
 	b.has("#kept", "You may read only some jobs")
 	b.has("#kinds", "of-billing/remind")
 	b.lacks("main", "hr/")

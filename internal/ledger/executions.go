@@ -339,3 +339,14 @@ func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 		return ids, more, err
 	})
 }
+
+// FirstActive returns the ID of the first entry in a job's index of active executions, "" if there is none.
+func FirstActive(s Source, job string) (id string, err error) {
+	err = s.View(func(r *store.Reader) error {
+		return r.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+			id = store.JoinID(job, exec)
+			return false, nil
+		})
+	})
+	return id, err
+}

@@ -1,0 +1,37 @@
+// The page on which a user repairs a finding.
+
+import { executionHref, executionsHref, jobHref, kindHref, localTime } from './dom.js';
+import { isLarge } from './numbers.js';
+
+const ofJob = ({ job }, view) => (job ? ['See the job', jobHref(job)] : ['See the jobs', `#/jobs?view=${view}`]);
+const ofGroup = ({ job, group }) => (group ? ['See the group', executionsHref({ job, group })] : ofJob({ job }, 'unfinished'));
+const ofKind = ({ kind }) => kind && ['See the kind', kindHref(kind)];
+
+// ofSubject leads to the narrowest thing that a finding names. That also serves the codes of a newer release.
+function ofSubject(subject) {
+  if (subject.execution) return ['See the execution', executionHref(subject.execution)];
+  if (subject.job) return ofGroup(subject);
+  return ofKind(subject) || ['See the cluster', '#/cluster'];
+}
+
+// repairOf returns the label and the address of a finding's link. kinds are those of /kinds, as far as they are known.
+export function repairOf({ code, subject, since }, kinds) {
+  const scope = isLarge(subject.kind, kinds) ? { kind: subject.kind } : { job: subject.job };
+  const ended = (filter) => ['Repair or dismiss', executionsHref({ ...filter, ended: 'between', from: localTime(new Date(since)) })];
+  switch (code) {
+    case 'failing': return subject.job && !subject.execution ? ofJob(subject) : ended({ ...scope, stage: 'failed' });
+    case 'dropped': return ended({ ...scope, stage: 'other' });
+    case 'restore-left-out': return ended({});
+    case 'attempts-failing': return ['See the retries', executionsHref({ ...scope, stage: 'retrying' })];
+    case 'parallel-full': return ['See what runs', executionsHref({ job: subject.job, stage: 'running' })];
+    case 'hung': case 'schedule-blocked': case 'blocked': return subject.job ? ofSubject(subject) : ofJob(subject, 'unfinished');
+    case 'groups-paused': case 'group-behind': return ofGroup(subject);
+    case 'paused': case 'paused-by-failure': return ofJob(subject, 'paused');
+    case 'restore-held': return ofJob({}, 'paused');
+    case 'overdue': return ofJob(subject, 'overdue');
+    case 'incomplete': return ofJob({}, 'failing');
+    case 'slower': case 'behind': return ofKind(subject) || ofSubject(subject);
+    case 'nobody': case 'trouble': return ofSubject({}); // a job in trouble may not be stored
+    default: return ofSubject(subject);
+  }
+}

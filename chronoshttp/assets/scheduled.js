@@ -1,0 +1,48 @@
+// Jobs that run by a schedule as a table: when they run, and how they have run.
+
+import { absolute, at, executionHref, h, jobLink, markOf, plural, span, table, when } from './dom.js';
+import { get, query } from './api.js';
+import { lasted } from './charts.js';
+import { about, findingMark, isFirstOfItsSort } from './findings.js';
+import { isLarge } from './numbers.js';
+import { statusText } from './status.js';
+
+const namedAtMost = 40; // jobs in the address of a request
+
+// readScheduled reads the scheduled jobs that findings name, and others up to a limit. Of a large kind, one example is enough.
+export function readScheduled(findings, kinds, limit) {
+  const named = findings.filter((f) => f.subject.job && (!isLarge(f.subject.kind, kinds) || isFirstOfItsSort(f, findings)));
+  const first = [...new Set(named.map((f) => f.subject.job))].slice(0, namedAtMost);
+  return get(`/jobs:scheduled${query({ first, limit: Math.max(limit, first.length) })}`);
+}
+
+const faint = (...text) => h('span', { class: 'faint' }, text);
+
+function runMark(x) {
+  const kind = x.stage === 'retrying' ? 'retrying' : x.status;
+  const text = `${absolute(new Date(x.due))}: ${statusText(x)}${x.count > 1 ? `, ${plural(x.count, 'due time')}` : ''}`;
+  return h('a', { href: executionHref(x.id), class: `chip ${kind}`, title: text, 'aria-label': text, 'data-key': `run ${x.id}` }, markOf(kind));
+}
+
+// lastRun describes the run that is under way, or else the one that has ended last.
+function lastRun({ runs, last_status: status, last_end: end }) {
+  const current = runs.findLast((x) => !x.final);
+  if (current) return faint(`${statusText(current)}, due `, when(current.at || current.due, false));
+  if (!status) return faint('no run yet');
+  const last = runs.find((x) => x.ended_at === end && lasted(x) !== null);
+  return faint(`${statusText({ status })} `, when(end, false), last && `, took ${span(lasted(last))}`);
+}
+
+function next(job) {
+  if (job.paused) return job.paused_until ? faint('paused until ', at(job.paused_until)) : faint('paused');
+  if (!job.next_due) return faint('no due time');
+  return [when(job.next_due, false), job.next_is_bound && faint(' or sooner'), job.skips_next && faint(', will be skipped')];
+}
+
+export const scheduledTable = (jobs, findings) => table('Scheduled jobs, those that need attention first',
+  ['Scheduled job', { name: 'Schedule', class: 'bare' }, { name: 'Last runs', class: 'bare' }, { name: 'Next', class: 'right' }],
+  jobs.map((job) => [
+    [jobLink(job.id), ' ', findingMark(about(findings, 'job', job.id))],
+    h('div', { class: 'words' }, [job.schedule_in_words, job.schedules && plural(job.schedules, 'group schedule')].filter(Boolean).join(', and ')),
+    h('div', { class: 'runs' }, h('span', null, job.runs.toReversed().map(runMark)), lastRun(job)), next(job),
+  ]), { class: 'kinds brief scheduled' });
