@@ -528,8 +528,8 @@ func testKill(t *testing.T, b *browser, w *world) {
 	b.has(".node.away", leader)
 	b.has(".node.away", "lease expired")
 	b.visit("")
-	b.has("#attention", "The node "+leader+" does not answer.")
-	b.has("#attention", "missed or dropped in the last hour") // legacy/export
+	b.has("#attention [data-code=node-down]", leader)
+	b.has("#scheduled tr:has(.finding)", "legacy/export")
 	b.inspect("overview-cluster", 800)
 	b.open(w.url(w.follower()), "jobs/mail%2Freminders")
 	// The table shows only the newest rows, so their number need not grow.

@@ -87,7 +87,7 @@ func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 }
 
 func findPoisonedItem(_ *testing.T, b *browser, _ *single) {
-	b.has("#attention", "400 items of hotel-17 have waited")
+	b.has("#attention", "hotel-17")
 	b.has("#attention", `cannot parse the arrival "31.02."`)
 	b.click("#attention a[href^='#/executions/booking']")
 	b.has("main .facts", poison)
@@ -107,8 +107,8 @@ func sayWhatChanged(_ *testing.T, b *browser, _ *single) {
 }
 
 func nameSlowerKind(t *testing.T, b *browser, _ *single) {
-	b.has("#attention", "invoice got")
-	b.has(kindRow("invoice"), "× slower")
+	b.has("#attention [data-code=slower]", "invoice")
+	b.has(kindRow("invoice"), "slower")
 	if text := eval[string](b, "document.querySelector('#kinds').innerText"); strings.Count(text, "slower") != 1 {
 		t.Errorf("the kinds are:\n%s", text)
 	}
@@ -123,6 +123,7 @@ func selectFailuresOfKind(t *testing.T, b *browser, s *single) {
 	b.click("#attention a[href*='stage=failed']")
 	b.has("#all", fmt.Sprint("Run all ", n, " again"))
 	b.has(".listhead", "of the kind digest")
+	b.set("#ended", "24h")
 	b.has("#true-counts", fmt.Sprint(n, " failed"))
 	b.visit("executions?stage=failed&kind=export")
 	b.has("#found", "0 failed executions")
@@ -144,8 +145,7 @@ func stopTenant(t *testing.T, b *browser, s *single) {
 	}
 }
 
-// TestFirstPageOfCluster changes the status of a single process, because real faults take long.
-func TestFirstPageOfCluster(t *testing.T) {
+func TestVerdictComesFromFindings(t *testing.T) {
 	b := newBrowser(t)
 	s := newSingle(t, chronos.Options{}, nil)
 	b.look(1280, 800, "light")
@@ -154,29 +154,15 @@ func TestFirstPageOfCluster(t *testing.T) {
 	b.has("main", "There are no jobs yet")
 	b.inspect("overview-empty", 500)
 
-	s.put(chronos.Job{ID: "report", Handler: "pdf"})
-	s.trigger("report", chronos.TriggerRequest{})
-	b.has("#attention", "Nobody can run 1 execution: it waits for a node with pdf.")
-	b.has("h1", "1 thing needs attention")
+	b.interfere("/findings", `Response.json({ items: [{ code: 'of-a-newer-release', severity: 'dire', subject: { node: 'c' }, text: 'Node <b>c</b> smokes.' }] })`)
+	b.visit("")
+	b.has("h1.bad", "1 thing needs attention")
+	b.has("#attention li:has([href='#/cluster'])", "Node <b>c</b> smokes.")
 
-	b.says(`((real) => { window.fetch = async (url, options) => {
-		const answer = await real(url, options);
-		return String(url).endsWith('/cluster') ? Response.json({ ...await answer.json(), ...window.faults }) : answer;
-	}; return ''; })(window.fetch)`)
-	for faults, want := range map[string]string{
-		`{ clustered: true, leader: 'a', members: [{ node: 'a' }, { node: '<b>c</b>', expired: true }] }`: "The node <b>c</b> does not answer.",
-		`{ clustered: true, leader: '' }`: "node-1 has no leader",
-		`{ backup: { overdue: true, newest: new Date(Date.now() - 3 * 3600e3).toISOString() } }`:                                "Backups are overdue. The newest backup was made 3 h ago.",
-		`{ level: 5, waiting: [{ waiting: 'key', key: 'smtp', count: 9, since: new Date(Date.now() - 600e3).toISOString() }] }`: "9 executions have waited up to 10 min for a slot of smtp.",
-		`{ disk_full: true, ready: false }`:        "The disk of node-1 is full",
-		`{ running: false }`:                       "Scheduler.Run does not run on node-1",
-		`{ overdue: 1, overdue_jobs: ['report'] }`: "report has not succeeded in time.",
-		`{ trouble: { report: 'no such zone' } }`:  "no such zone",
-	} {
-		b.says(`(window.faults = ` + faults + `, '')`)
-		b.visit("")
-		b.has("#attention", want)
-	}
+	b.interfere("/findings", `Response.json({ title: 'Broken' }, { status: 500 })`)
+	b.visit("")
+	b.has("h1", "The state is unknown")
+	b.says("(window.fetch = window.realFetch, '')")
 	b.quiet()
 
 	s.must(s.Close())

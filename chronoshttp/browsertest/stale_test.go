@@ -21,7 +21,7 @@ func TestNothingIsCurrentWithoutAMajority(t *testing.T) {
 	b.lacks(".tiles", "on 3 nodes")
 	b.keep("stale-light")
 	b.visit("")
-	b.has("#attention", survivor+" has no leader")
+	b.has("#attention [data-code=no-leader]", survivor)
 	b.lacks("main", "nodes up")
 	b.visit("executions")
 	b.has("#stale", survivor)
