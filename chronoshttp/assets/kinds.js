@@ -35,7 +35,7 @@ const none = () => h('span', { class: 'faint none' }, '–');
 const figure = (text, tone) => h('span', { class: `num ${tone || ''}` }, text);
 
 // hasTrend reports whether a backlog is old enough to have one.
-const hasTrend = (kind) => ageOf(kind) >= 10_000;
+export const hasTrend = (kind) => ageOf(kind) >= 10_000;
 
 function backlog(kind) {
   if (!kind.backlog) return [none(), none(), none()];

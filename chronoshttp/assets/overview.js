@@ -6,8 +6,8 @@ import { activityCard } from './activity.js';
 import { about, findingsCard, readFindings, verdictOf } from './findings.js';
 import { groupsHref, groupsTable, readGroups } from './groups.js';
 import { newJobLink } from './job_actions.js';
-import { byUrgency, jobsHref, kindsTable, withGroups } from './kinds.js';
-import { ifCounted, sum, whyNotCounted } from './numbers.js';
+import { byUrgency, hasTrend, jobsHref, kindsTable, withGroups } from './kinds.js';
+import { failedAttempts, ifCounted, sum, whyNotCounted } from './numbers.js';
 import { readScheduled, scheduledTable } from './scheduled.js';
 
 const kindsAtFirst = 6; const scheduledAtFirst = 12; const scheduledAtMost = 100;
@@ -60,9 +60,9 @@ export function overviewPage() {
     attention.show(findings ?? [], kinds);
   }
 
-  // drawKinds shows each kind that has a finding, however many they are.
+  // drawKinds never folds a kind with a finding. One finding may stand for several kinds, so those with a backlog or failures stay, too.
   function drawKinds(kinds, findings) {
-    const first = kinds.filter((k, i) => i < kindsAtFirst || about(findings, 'kind', k.name).length > 0);
+    const first = kinds.filter((k, i) => i < kindsAtFirst || about(findings, 'kind', k.name).length > 0 || hasTrend(k) || failedAttempts(k.last_minutes) > 0);
     work.hidden = !kinds.length;
     swap(work, kindsTable(allKinds ? kinds : first, findings),
       kinds.length > first.length && foldButton('kinds', allKinds, `Show all ${kinds.length} kinds`, () => { allKinds = !allKinds; drawKinds(kinds, findings); }));
