@@ -83,7 +83,7 @@ var aimedParams = map[string][]string{
 	"group": {"g"}, "key": {"k"}, "status": {"pending", "failed"}, "stage": {"running", "failed"}, "error_group": {"SECRET error"}, "error": {"SECRET"}, "origin": {"trigger"},
 	"from": {"1999-01-01T00:00:00Z", "4&to=4"}, "to": {"2001-01-01T00:00:00Z"}, "ended_from": {"1999-01-01T00:00:00Z"}, "ended_to": {"2001-01-01T00:00:00Z"},
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
-	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
+	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "dismissed": {"false"}, "awaits_retry": {"true"},
 
 	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
 }
