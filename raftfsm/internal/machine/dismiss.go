@@ -47,19 +47,19 @@ func (e *entry) dismissFailuresInRow(job *jobState, c *command.Dismiss) (*comman
 
 // isLastFailure reports whether x is the newest of the job's failures in a row. After another kind of end, such as a
 // cancellation, the job does not know which failure that is, so each failure since the last success counts.
-func (j *jobState) isLastFailure(x *store.Execution) bool {
+func (job *jobState) isLastFailure(x *store.Execution) bool {
 	switch {
-	case !failed(x.Status) || j.deletedSince(x) || j.state.Failures == 0:
+	case !failed(x.Status) || job.deletedSince(x) || job.state.Failures == 0:
 		return false
-	case failed(j.state.LastStatus):
-		return x.EndedAt >= j.state.LastEnd
+	case failed(job.state.LastStatus):
+		return x.EndedAt >= job.state.LastEnd
 	}
-	return x.EndedAt >= j.state.LastSuccess
+	return x.EndedAt >= job.state.LastSuccess
 }
 
 // endFailuresInRow lets the job count as not failing, and keeps failuresTowardPause.
-func (j *jobState) endFailuresInRow() {
-	j.state.DismissedFailures = j.failuresTowardPause()
-	j.state.Failures = 0
-	j.state.FailuresAtResume = 0
+func (job *jobState) endFailuresInRow() {
+	job.state.DismissedFailures = job.failuresTowardPause()
+	job.state.Failures = 0
+	job.state.FailuresAtResume = 0
 }

@@ -268,6 +268,6 @@ func (e *entry) recordSkipped(job *jobState, base string, run *command.Run) erro
 }
 
 // failuresTowardPause returns the job's failures in a row since its last resume, dismissed or not.
-func (j *jobState) failuresTowardPause() uint32 {
-	return j.state.Failures - j.state.FailuresAtResume + j.state.DismissedFailures
+func (job *jobState) failuresTowardPause() uint32 {
+	return job.state.Failures - job.state.FailuresAtResume + job.state.DismissedFailures
 }
