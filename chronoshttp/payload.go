@@ -74,10 +74,14 @@ func (c *call) newPreviewer() (*previewer, error) {
 	return &previewer{call: c, left: c.h.limits.previewed}, nil
 }
 
+func (c *call) canReadPayload(x chronos.Execution) bool {
+	return c.ask(Access{Action: ActionPayload, Job: x.Job, Execution: x.ID}) == nil
+}
+
 // show converts an execution for a list.
 func (p *previewer) show(x chronos.Execution) (executionJSON, error) {
 	out := showExecution(x, false)
-	if p.left <= 0 || !x.HasPayload || p.ask(Access{Action: ActionPayload, Job: x.Job, Execution: x.ID}) != nil {
+	if p.left <= 0 || !x.HasPayload || !p.canReadPayload(x) {
 		return out, nil
 	}
 	payload, err := p.sched().Payload(p.ctx, x.ID)
