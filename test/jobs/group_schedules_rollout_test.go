@@ -64,7 +64,7 @@ func TestRenameKeepsAndReportsTheSchedulesOfGroups(t *testing.T) {
 					log := deploy("renamed")
 					trouble := r.Status().Trouble["job"]
 					time.Sleep(70 * time.Second)
-					if !strings.Contains(trouble, "schedules of 2 groups") || strings.Count(log.String(), trouble) != 1 {
+					if !strings.Contains(trouble, "schedules of 2 groups") || strings.Count(log.WithoutFindings(), trouble) != 1 {
 						r.T.Errorf("start %d: trouble %q, and the log:\n%s", start, trouble, log)
 					}
 				}
