@@ -11,7 +11,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
@@ -59,10 +58,12 @@ func TestCostDoesNotGrowWithJobs(t *testing.T) {
 			})
 			return count
 		}
-		few := allocations(6_000) // enough to use up the budget
-		many := allocations(testlong.Size(9_000, 100_000))
+		// Both sizes use up the budget, and fit into memory. A read from Badger allocates more; see BenchmarkFindings.
+		few := allocations(6_000)
+		many := allocations(9_000)
+		t.Logf("%s: %.0f allocations with few jobs, and %.0f with many", name, few, many)
 		if many > 1.2*few {
-			t.Errorf("%s: %.0f allocations with few jobs, and %.0f with many", name, few, many)
+			t.Errorf("%s: the cost grows", name)
 		}
 	}
 }
