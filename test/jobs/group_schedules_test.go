@@ -339,6 +339,18 @@ func TestTriggerDoesNotWaitForTheJitterOfItsGroup(t *testing.T) {
 	})
 }
 
+func TestTriggerWaitsForTheSweepOfItsScheduledGroup(t *testing.T) {
+	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
+		r.schedule(eachMinute, "a")
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.Must(errOf(r.TriggerAll(r.Ctx, "job", slices.Repeat([]chronos.TriggerRequest{{Group: "a"}}, 1200))))
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Payload: []byte("last"), Overlap: chronos.OverlapCancelOther})
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.AdvanceTo("00:00:30")
+		r.wantCalls("00:00:00 last")
+	})
+}
+
 func TestReplaceLeavesTheRunsOfASchedule(t *testing.T) {
 	failRuns := func(_ context.Context, x chronos.Execution) error {
 		if x.Origin == chronos.OriginSchedule {
@@ -361,16 +373,21 @@ func TestReplaceLeavesTheRunsOfASchedule(t *testing.T) {
 
 func TestGroupScheduleMovesWestDuringItsPause(t *testing.T) {
 	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
-		moveTo := func(zone string) { r.schedule(chronos.Cron("1,3 0 * * *").In(rig.Zone(zone)), "a") }
+		moveTo := func(zone string) { r.schedule(chronos.Cron("1,3-5 0 * * *").In(rig.Zone(zone)), "a") }
 		moveTo("UTC")
 		r.AdvanceTo("00:02:00")
 		r.Must(r.PauseGroup(r.Ctx, "job", "a", ""))
-		r.AdvanceTo("00:04:00")
+		r.AdvanceTo("00:04:30")
+		r.wantCalls("00:01:00 a")
+		r.StopFor(time.Minute)
 		moveTo("Europe/Berlin")
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		r.AdvanceTo("00:06:00")
 		moveTo("Atlantic/Azores")
 		r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
-		r.AdvanceTo("01:04:00")
-		r.wantCalls("00:01:00 a", "01:03:00 a")
+		r.AdvanceTo("01:04:30")
+		r.wantRecords("a", "00:01:00 succeeded", "00:03:00-00:05:00 x3 skipped(paused)", "01:03:00 succeeded", "01:04:00 succeeded")
 	})
 }
 
