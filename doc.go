@@ -103,8 +103,8 @@
 //     [Scheduler.CancelTrigger] cancels an item only if it has not started. [TypedJob.Cancel] is
 //     [Scheduler.CancelGroup].
 //   - [Scheduler.RetryNow] ends the wait for a retry. [Scheduler.Redrive] gives an ended execution new attempts.
-//   - [Scheduler.DismissAll] notes that failures need no repair.
 //     [Scheduler.Backfill] creates executions for past due times.
+//   - [Scheduler.DismissAll] notes that failures need no repair.
 //   - [RetryAfter] asks for another attempt. [Sleep] is a wait that happens once, between steps.
 //   - [Step] saves a result by name. [Checkpoint] saves one position in a long loop. [Progress] saves nothing to
 //     continue from.
