@@ -67,7 +67,7 @@ type batch struct {
 	counts  runCounts
 	phases  *phases // set by cancel
 
-	needBackfill, replaced int // see batchResult
+	needBackfill, replaced, dismissed int // see batchResult
 }
 
 // countMax is the highest number that the API counts to.
@@ -128,6 +128,8 @@ type batchResult struct {
 	NeedBackfill int `json:"need_backfill,omitempty"`
 	// Replaced is how many further runs redrive leaves out, because newer triggers have replaced them.
 	Replaced int `json:"replaced,omitempty"`
+	// Dismissed is how many further runs redrive leaves out, because they need no repair.
+	Dismissed int `json:"dismissed,omitempty"`
 	// Phases is set by cancel.
 	Phases *phases `json:"phases,omitempty"`
 	// Unsuccessful is set by redrive --wait.
@@ -140,7 +142,7 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced, Phases: b.phases})
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced, Dismissed: b.dismissed, Phases: b.phases})
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err

@@ -20,8 +20,8 @@ selected. That applies to runs that have failed, timed out or were lost, and to
 those that were skipped, missed or dropped.
 
 A dismissed run needs no attention, and raises no alert. It stays in "chronos
-runs", and can still be redriven. A pause that it has caused stays. "chronos
-changes" says who has dismissed it.`,
+runs". "chronos redrive" runs it only by its ID, or with --dismissed. A pause
+that it has caused stays. "chronos changes" says who has dismissed it.`,
 		Example: `  chronos dismiss mail --all --error-part "no such mailbox" --dry-run
   chronos dismiss payout --all --note "paid by hand"
   chronos dismiss orders:0d5c2e6f0b1f8000-7k2m`,

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos"
 )
 
 func TestDismiss(t *testing.T) {
@@ -44,5 +46,20 @@ func TestDismiss(t *testing.T) {
 		}
 		i.mend()
 		i.want(exitDone, "redrive", id, "--wait")
+	})
+}
+
+func TestRedriveLeavesOutDismissedRuns(t *testing.T) {
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		b.book(chronos.TriggerRequest{Group: "ann"}, "one", "two")
+		b.says(exitDone, "dismiss book --all --note booked-by-hand", "2 runs are dismissed")
+		b.says(exitDone, "redrive book --all", "0 runs are redriven", "2 runs are dismissed, and left out", "--dismissed")
+		b.book(chronos.TriggerRequest{Group: "bob"}, "three")
+		b.says(exitDone, "status", "1 execution of", "chronos redrive book --all")
+		b.says(exitDone, "redrive book --all --dry-run --json", `"matched":1`, `"dismissed":2`)
+		b.says(exitBad, "redrive book --all --wait", "1 run is redriven", "1 of 1 did not succeed")
+		b.says(exitUsage, "redrive book --dismissed", "needs --all")
+		b.says(exitUsage, "redrive --all --dismissed=false")
+		b.says(exitBad, "redrive book --all --dismissed --wait", "2 runs are redriven", "2 of 2 did not succeed", "!left out")
 	})
 }

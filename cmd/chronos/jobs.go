@@ -79,7 +79,7 @@ func (c *command) jobsCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&failing, "failing", false, "only jobs with a failure of the last 24 hours that nobody has redriven, or without a success since their last failure")
+	flags.BoolVar(&failing, "failing", false, "only jobs with a failure of the last 24 hours that nobody has redriven or dismissed, or without a success since their last failure")
 	flags.BoolVar(&paused, "paused", false, "only paused jobs")
 	flags.BoolVar(&pausedGroups, "paused-groups", false, "only jobs that have paused groups")
 	flags.BoolVar(&overdue, "overdue", false, "only jobs that have not succeeded in time")

@@ -23,7 +23,7 @@ are in "chronos runs JOB --failed --verbose".
 
 With --all, each selected run that failed, timed out or was lost runs again,
 oldest first. Without --since, that is all which the history has. Runs that a
-newer trigger has replaced are left out.
+newer trigger has replaced are left out, and so are dismissed ones.
 
 With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
@@ -42,6 +42,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 		},
 	}
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
+	cmd.Flags().BoolVar(&f.dismissed, "dismissed", false, "the dismissed runs instead of the others")
 	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
 	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
 	c.addRaiseLevel(cmd)

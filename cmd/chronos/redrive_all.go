@@ -34,7 +34,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	if !selected.query.Has("ended_to") { // a time from --until is in the past, and so is bound enough
 		selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
 	}
-	if err := a.leaveOutReplaced(ctx, &selected); err != nil {
+	if err := a.leaveOutSettled(ctx, &selected); err != nil {
 		return err
 	}
 	if selected.needBackfill, err = a.countNeverRun(ctx, selected); err != nil {
@@ -51,7 +51,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		if err := c.preview(ctx, a, selected, causes); err != nil {
 			return err
 		}
-		return c.reportReplaced(selected.replaced)
+		return c.reportLeftOut(selected)
 	}
 	var watched watchedRuns
 	if f.wait {
@@ -59,7 +59,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 			return err
 		}
 	}
-	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill, Replaced: selected.replaced}
+	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill, Replaced: selected.replaced, Dismissed: selected.dismissed}
 	result.Changed, err = a.changeBatch(ctx, selected, ":redrive")
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	if err := c.reportRedriven(result, emptyListText("no run", f.cmd, args)); err != nil {
 		return err
 	}
-	if err := c.reportReplaced(result.Replaced); err != nil {
+	if err := c.reportLeftOut(selected); err != nil {
 		return err
 	}
 	if f.wait {
@@ -79,23 +79,42 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	return nil
 }
 
-// leaveOutReplaced removes from a batch the runs that a newer trigger has replaced, because the server does not redrive them.
-func (a *api) leaveOutReplaced(ctx context.Context, b *batch) error {
-	counts, err := a.countRuns(ctx, with(b.query, "replaced", "true"), countMax)
-	if isUnknownCall(err) { // an older server redrives them, too
-		return nil
+// leaveOut removes from a batch the runs for which a filter of the API is true, and returns their number. It removes
+// none if the user has selected by that filter, or if the server is too old to have it.
+func (a *api) leaveOut(ctx context.Context, b *batch, filter string) (int, error) {
+	if b.query.Has(filter) {
+		return 0, nil
 	}
-	b.query = with(b.query, "replaced", "false")
-	b.replaced = counts.total().N
-	b.matched.N = max(0, b.matched.N-b.replaced)
+	counts, err := a.countRuns(ctx, with(b.query, filter, "true"), countMax)
+	if isUnknownCall(err) {
+		return 0, nil
+	}
+	n := counts.total().N
+	b.query = with(b.query, filter, "false")
+	b.matched.N = max(0, b.matched.N-n)
+	return n, err
+}
+
+// leaveOutSettled removes from a batch the runs that need no repair. Somebody may have done a dismissed run's work by hand.
+func (a *api) leaveOutSettled(ctx context.Context, b *batch) (err error) {
+	if b.replaced, err = a.leaveOut(ctx, b, "replaced"); err != nil {
+		return err
+	}
+	b.dismissed, err = a.leaveOut(ctx, b, "dismissed")
 	return err
 }
 
-func (c *command) reportReplaced(n int) error {
-	if c.json || n == 0 {
+func (c *command) reportLeftOut(b batch) (err error) {
+	if c.json {
 		return nil
 	}
-	return c.say("%s left out, because newer triggers have replaced that work.", runsAre(count{N: n}))
+	if b.replaced > 0 {
+		err = c.say("%s left out, because newer triggers have replaced that work.", runsAre(count{N: b.replaced}))
+	}
+	if err == nil && b.dismissed > 0 {
+		err = c.say("%s dismissed, and left out; --dismissed selects such runs.", runsAre(count{N: b.dismissed}))
+	}
+	return err
 }
 
 // countNeverRun counts the runs of a batch that stand for due times that never ran. Unlike triggers, these cannot
@@ -124,7 +143,7 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	switch {
 	case c.json:
 		return nil
-	case r.Matched+r.Replaced == 0:
+	case r.Matched+r.Replaced+r.Dismissed == 0:
 		return c.say("%s", emptyText)
 	}
 	text := runsAre(count{N: r.Changed}) + " redriven."
@@ -146,7 +165,7 @@ type watchedRuns struct {
 // watch notes the runs that a query selects.
 func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err error) {
 	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
-	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced"} {
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced", "dismissed"} {
 		w.query.Del(changing)
 	}
 	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first

@@ -33,10 +33,11 @@ type selection struct {
 	group, key, since, until string
 	errorLike, errorPart     string
 	due                      bool // only cancel has this flag
+	dismissed                bool // only redrive has this flag
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due"}
+var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -83,10 +84,8 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 			query.Set(f.param, f.value)
 		}
 	}
-	if s.due {
-		query.Set("phase", "due")
-	} else if s.cmd.Flags().Changed("due") {
-		return nil, usageError("--due=false selects nothing; leave it out")
+	if err := s.addSwitches(query); err != nil {
+		return nil, err
 	}
 	if err := kindQuery(s.cmd, query, s.kind); err != nil {
 		return nil, err
@@ -104,6 +103,21 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		query.Set("labels", strings.Join(s.labels, ","))
 	}
 	return query, s.addEnds(c, query)
+}
+
+// addSwitches adds the parameters for the flags that take no value.
+func (s *selection) addSwitches(query url.Values) error {
+	for _, f := range []struct {
+		isOn               bool
+		flag, param, value string
+	}{{s.due, "due", "phase", "due"}, {s.dismissed, "dismissed", "dismissed", "true"}} {
+		if f.isOn {
+			query.Set(f.param, f.value)
+		} else if s.cmd.Flags().Changed(f.flag) {
+			return usageError("--" + f.flag + "=false selects nothing; leave it out")
+		}
+	}
+	return nil
 }
 
 // addEnds adds the parameters for --since and --until.
