@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
 )
@@ -61,5 +62,14 @@ func TestRedriveLeavesOutDismissedRuns(t *testing.T) {
 		b.says(exitUsage, "redrive book --dismissed", "needs --all")
 		b.says(exitUsage, "redrive --all --dismissed=false")
 		b.says(exitBad, "redrive book --all --dismissed --wait", "2 runs are redriven", "2 of 2 did not succeed", "!left out")
+	})
+}
+
+func TestSchedulesShowADismissal(t *testing.T) {
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		b.says(exitDone, "schedule book @hourly --group ann")
+		time.Sleep(61 * time.Minute)
+		b.says(exitDone, "dismiss book --all")
+		b.says(exitDone, "schedules book", "dismissed, last failed")
 	})
 }

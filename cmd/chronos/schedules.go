@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,6 +73,9 @@ func (c *command) printSchedules(ctx context.Context, a *api, jobID, group strin
 		if g.Last != nil {
 			asJob.State.LastStatus = g.Last.Status
 			asJob.State.LastEnd = g.Last.EndedAt
+			if slices.Contains(unsuccessful, g.Last.Status) && !g.Last.Dismissed {
+				asJob.State.Failures = 1
+			}
 		}
 		t.add(cell{text: g.Group}, cell{text: g.InWords}, nextRunCell(asJob, status{}), lastRunCell(asJob))
 		return nil

@@ -22,7 +22,7 @@ func TestSchedulesOfGroups(t *testing.T) {
 		b.says(exitDone, "why book", "chronos schedules book", "!chronos trigger", "!no schedule")
 		b.says(exitDone, "resume book", "1 group schedule", "!no next due time")
 		time.Sleep(61 * time.Minute)
-		b.says(exitDone, "schedules book", "ann+1%@x.org", "failed")
+		b.says(exitDone, "schedules book", "ann+1%@x.org", "failed", "!dismissed")
 		b.says(exitDone, "why book", "chronos redrive book --wait")
 		b.mend()
 		time.Sleep(time.Hour)
