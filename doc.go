@@ -64,6 +64,7 @@
 //
 // # Look, test and grow
 //
+//   - [Scheduler.Findings] returns what needs a person, and the log says it, too.
 //   - [chronoshttp] is a dashboard and an HTTP API. [prometheus] and [otel] report metrics and traces.
 //   - [chronostest] runs your jobs in virtual time.
 //   - With a [Cluster], three replicas share the jobs, and survive the loss of one. A web tier enqueues with
