@@ -16,14 +16,14 @@ var Healthy = []HealthyService{
 		Name: "ten nightly jobs",
 		SetUp: func(s *Service) {
 			for i := range 10 {
-				s.define(chronos.Job{ID: fmt.Sprint("nightly-", i), Schedule: nightly}, rig.Busy(time.Duration(i)*3*time.Minute))
+				s.define(chronos.Job{ID: fmt.Sprint("nightly-", i), Schedule: nightly, Timeout: time.Hour}, rig.Busy(time.Duration(i)*3*time.Minute))
 			}
 		},
 	},
 	{
 		Name: "a job that is long by nature",
 		SetUp: func(s *Service) {
-			s.define(chronos.Job{ID: "backup", Schedule: nightly}, func(ctx context.Context, x chronos.Execution) error {
+			s.define(chronos.Job{ID: "backup", Schedule: nightly, Timeout: 6 * time.Hour}, func(ctx context.Context, x chronos.Execution) error {
 				return rig.Busy(time.Duration(2+x.Due.Day()%3)*time.Hour)(ctx, x)
 			})
 		},
