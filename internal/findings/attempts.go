@@ -87,12 +87,16 @@ func (l *look) checkAttempt(x *execution) {
 	if usual.isKnown {
 		text += " instead of the usual " + span(usual.longest)
 	}
+	repair := "if it hangs, set Job.Timeout, and run: chronos cancel " + x.id()
 	if blocks {
 		text += ", and keeps its schedule from running"
+	} else if !usual.isKnown && j.def.Timeout == 0 {
+		text += ", and no earlier success or Timeout says that this is normal"
+		repair = "if it needs that long, wait, or set Job.Timeout; if it hangs: chronos cancel " + x.id()
 	}
 	f := &Finding{
 		Code: Hung, Severity: criticalIf(blocks), Subject: x.subject(), Since: timeOf(start), heldKey: x.Slot,
-		Text: sentence("%s", text), Repair: "if it hangs, set Job.Timeout, and run: chronos cancel " + x.id(),
+		Text: sentence("%s", text), Repair: repair,
 	}
 	f.Subject.Node = x.Node
 	l.add(f)
@@ -108,16 +112,17 @@ func (l *look) lastProgress(x *execution) int64 {
 	return max(x.Progress.GetAt(), checkpoint.GetAt())
 }
 
+// isFarTooLong reports whether an attempt should have ended, counting from its start or its last progress.
 func (l *look) isFarTooLong(x *execution, since int64, usual usualDuration) bool {
 	switch {
 	case usual.isKnown:
 		return l.hasLasted(since, max(hungAfter, hungFactor*usual.longest))
-	case x.job.def.Timeout > 0: // the program has said what is too long
-		return false
-	case x.job.isScheduled() || x.Origin == store.Origin_ORIGIN_SCHEDULE:
-		return l.hasLasted(since, firstRunHungAfter)
+	case x.job.def.Timeout > 0: // it does not end an attempt that has started without it
+		return l.hasLasted(since, min(time.Duration(x.job.def.Timeout), never)+hungAfter)
+	case x.Progress != nil:
+		return l.hasLasted(since, silentAfter)
 	}
-	return l.hasLasted(since, firstItemHungAfter)
+	return l.hasLasted(since, hungAfter)
 }
 
 // blocksSchedule reports whether a due time has come since a time, and has not run because an execution is unfinished.

@@ -18,10 +18,9 @@ const (
 	oldPause       = 24 * time.Hour
 
 	// Long attempts.
-	hungAfter          = 10 * time.Minute
-	hungFactor         = 3 // times the usual duration, if that is longer
-	firstItemHungAfter = time.Hour
-	firstRunHungAfter  = 6 * time.Hour // scheduled jobs are often long by nature
+	hungAfter   = 10 * time.Minute
+	hungFactor  = 3         // times the usual duration, if that is longer
+	silentAfter = time.Hour // since the last progress, if no duration is usual
 
 	// Failed attempts that will be retried.
 	outageExecutions  = 3

@@ -54,7 +54,7 @@ var All = []Trouble{
 		Cause: func(s *Service) {
 			s.define(chronos.Job{ID: "backup", Schedule: nightly}, s.whileBroken(hang))
 			s.breakDown()
-			s.Pass(9 * time.Hour)
+			s.Pass(140 * time.Minute)
 		},
 		Repair: (*Service).fixAndCancel,
 	},
