@@ -83,8 +83,7 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.Stuck = s.dispatcher.Stuck()
 	n.Behind = s.planner.Behind()
 	n.ShortOfMemory = s.agent.ShortJobs()
-	n.Trouble = s.trouble()
-	n.Overdue, n.OverdueJobs = s.overdueJobs.Overdue()
+	n.Suspects = s.suspects
 	sessions := s.agent.Sessions()
 	if since := idleSince(sessions); !since.IsZero() && !s.isInRun() { // a drain may take long
 		n.IdleSince = since
@@ -111,6 +110,11 @@ func (s *Scheduler) nodeFacts() findings.Node {
 		}
 	}
 	return n
+}
+
+func (s *Scheduler) suspects() findings.Suspects {
+	count, ids := s.overdueJobs.Overdue()
+	return findings.Suspects{Trouble: s.trouble(), Overdue: count, OverdueJobs: ids}
 }
 
 // idleSince returns since when no node takes attempts, and the zero time while one does.

@@ -33,15 +33,19 @@ type lead struct {
 // walk checks a list, or three bounded parts of it.
 func (l *look) walk(all list) {
 	w := &walker{look: l, list: all}
-	next := w.checkFrom("")
+	mark := l.finder.bookmarks[all.name]
+	budget := listBudget
+	if mark.next != "" {
+		budget = glanceBudget
+	}
+	next := w.checkFrom("", budget)
 	if next != "" {
-		mark := l.finder.bookmarks[all.name]
 		for _, one := range mark.troubled {
 			w.checkEntry(one.key)
 		}
-		next = w.checkFrom(cmp.Or(mark.next, next))
+		next = w.checkFrom(cmp.Or(mark.next, next), listBudget)
 		l.isCut = true
-		l.hasOverflowed = l.hasOverflowed || len(w.troubled) > rememberedMax
+		l.hasOverflowed = l.hasOverflowed || len(w.troubled) >= rememberedMax
 	}
 	l.finder.bookmarks[all.name] = bookmark{next, w.troubled}
 }
@@ -71,9 +75,9 @@ type walker struct {
 }
 
 // checkFrom checks entries until the budget is spent. It returns the first key that it has left, "" at the end of the list.
-func (w *walker) checkFrom(from string) (next string) {
+func (w *walker) checkFrom(from string, budget int) (next string) {
 	l := w.look
-	limit := l.cost + listBudget
+	limit := l.cost + budget
 	l.noteRead(w.list.each(from, func(key string, isHarmless bool) bool {
 		if l.cost >= limit {
 			next = key

@@ -22,11 +22,12 @@ type Finding struct {
 	Since               time.Time
 	Text, Repair, Error string
 
-	others     int    // further executions of the subject that have the same trouble
-	ofWholeJob bool   // it can explain the findings of all groups of its job
-	isRetried  bool   // its execution is one of those that AttemptsFailing counts
-	shared     string // names a cause that several jobs may have in common, such as a concurrency key
-	heldKey    string // the concurrency key of which its execution keeps a slot
+	others       int    // further executions of the subject that have the same trouble
+	ofWholeJob   bool   // it can explain the findings of all groups of its job
+	isRetried    bool   // its execution is one of those that AttemptsFailing counts
+	isWidespread bool   // it stands for many jobs or groups of its kind
+	shared       string // names a cause that several jobs may have in common, such as a concurrency key
+	heldKey      string // the concurrency key of which its execution keeps a slot
 }
 
 // Subject is chronos.Subject.
@@ -55,6 +56,7 @@ type Finder struct {
 	starts startTimes
 
 	mu        sync.Mutex // allows one look at a time, and guards the fields below
+	suspects  sample
 	bookmarks map[string]bookmark
 	baselines map[uint32]baseline    // by kind
 	firstSeen map[identity]time.Time // of the findings whose beginning the state does not record

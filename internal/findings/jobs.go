@@ -8,24 +8,54 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// checkNamedJobs checks the jobs that other parts of the scheduler have found to be in trouble.
-func (l *look) checkNamedJobs() {
-	n := &l.node
-	if len(n.Trouble) > rememberedMax || n.Overdue > len(n.OverdueJobs) {
+// Suspects are the jobs that other parts of the scheduler have found to be in trouble, as in chronos.NodeStatus.
+type Suspects struct {
+	Trouble     map[string]string
+	Overdue     int
+	OverdueJobs []string
+}
+
+// A sample is a bounded part of the Suspects at a time.
+type sample struct {
+	Suspects
+	at       int64
+	isOfMany bool
+}
+
+// sampleSuspects returns some of the suspects. While there are many, the looks of a minute share one sample.
+func (l *look) sampleSuspects() *sample {
+	s := &l.finder.suspects
+	if s.isOfMany && s.at <= l.now && !l.hasLasted(s.at, lookEvery) {
+		return s
+	}
+	all := l.node.Suspects()
+	*s = sample{Suspects: all, at: l.now, isOfMany: max(len(all.Trouble), all.Overdue) > rememberedMax}
+	if len(all.Trouble) > rememberedMax {
+		s.Trouble = map[string]string{}
+		for _, id := range slices.Sorted(maps.Keys(all.Trouble))[:rememberedMax] {
+			s.Trouble[id] = all.Trouble[id]
+		}
+	}
+	return s
+}
+
+func (l *look) checkSuspects() {
+	s := l.sampleSuspects()
+	if s.isOfMany || s.Overdue > len(s.OverdueJobs) {
 		l.isCut = true
 		l.hasOverflowed = true
 	}
-	for _, id := range slices.Sorted(maps.Keys(n.Trouble))[:min(len(n.Trouble), rememberedMax)] {
+	for id, why := range s.Trouble {
 		subject := Subject{Job: id}
 		if j := l.job(id); j != nil { // a mistake in Define leaves no job
 			subject = j.subject("")
 		}
 		l.add(&Finding{
 			Code: Trouble, Severity: Critical, Subject: subject, ofWholeJob: true,
-			Text: sentence("job %s cannot go on: %s", id, n.Trouble[id]), Repair: "chronos why " + id,
+			Text: sentence("job %s cannot go on: %s", id, why), Repair: "chronos why " + id,
 		})
 	}
-	for _, id := range n.OverdueJobs {
+	for _, id := range s.OverdueJobs {
 		l.checkJob(id)
 	}
 }

@@ -60,6 +60,7 @@ func (j *journal) update(l *look) {
 	lasts := map[identity]bool{}
 	for _, f := range l.found { // a finding that the verdict leaves out has not ended
 		lasts[f.cause()] = true
+		lasts[f.causeInKind()] = true
 	}
 	shown := verdict(l.found, l.isCut)
 	isFlood := map[Code]bool{} // the log has said "and more", and each look may see other findings

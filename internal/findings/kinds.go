@@ -13,11 +13,13 @@ import (
 type kind struct {
 	name string
 	kinds.Present
-	isExplained bool // a rule about one of its jobs has judged why its work waits
+	isExplained  bool // a rule about one of its jobs has judged why its work waits
+	jobsRetrying int  // jobs that have not succeeded since an attempt that will be retried
 
 	// These are nil until they are needed.
-	growth *float64
-	usual  *usualDuration
+	growth   *float64
+	mostFail *bool
+	usual    *usualDuration
 }
 
 func (l *look) readKinds() {
@@ -100,9 +102,18 @@ func (l *look) subjectOfKind(k *kind) Subject {
 
 // mostAttemptsFail reports whether most attempts of a kind have led to a retry in the last minutes.
 func (l *look) mostAttemptsFail(k *kind) bool {
-	recent, err := k.LastMinutes(l.r)
-	l.noteRead(err)
-	return recent.Retried >= outageAttempts && 2*recent.Retried > store.Observations(recent.Run)
+	if k.mostFail == nil {
+		recent, err := k.LastMinutes(l.r)
+		l.noteRead(err)
+		mostFail := recent.Retried >= outageAttempts && 2*recent.Retried > store.Observations(recent.Run)
+		k.mostFail = &mostFail
+	}
+	return *k.mostFail
+}
+
+// hasOutage reports whether the attempts of a kind fail in many jobs, of which each may have only one execution.
+func (l *look) hasOutage(k *kind) bool {
+	return k.jobsRetrying >= outageAttempts && (2*k.jobsRetrying > int(k.Counts[store.TallyJobs]) || l.mostAttemptsFail(k))
 }
 
 // usualOfKind returns how long the long attempts of a kind took in the last week. It leaves out as many of the longest as

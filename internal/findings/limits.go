@@ -49,9 +49,12 @@ const (
 	// and a record costs recordCost and 1 for each KiB of its output.
 	listBudget = 40_000
 	recordCost = 10
+	// glanceBudget is for the beginning of a list while the looks are on their way through its rest.
+	glanceBudget = listBudget / 10
 
 	rememberedMax = 1_000 // entries of a list
 	neighborsRead = 20    // executions of one job, for its history or for what it waits for
+	separateMax   = 5     // findings with one code and kind; more become one
 	shownMax      = 10    // findings with one code, besides the first of each kind
 	errorBytesMax = 1024
 )

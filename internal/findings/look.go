@@ -45,7 +45,7 @@ func (l *look) checkWork(r *store.Reader) error {
 	applied := r.Applied()
 	l.finder.starts.note(applied.GetSequence(), min(applied.GetLogTime(), l.now))
 	l.readKinds()
-	l.checkNamedJobs()
+	l.checkSuspects()
 	for _, one := range l.lists() {
 		l.walk(one)
 	}

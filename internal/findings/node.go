@@ -30,9 +30,8 @@ type Node struct {
 	Stuck         int
 	Behind        time.Duration
 	ShortOfMemory []string
-	Trouble       map[string]string
-	Overdue       int
-	OverdueJobs   []string
+	// Suspects takes time for each job that it counts.
+	Suspects func() Suspects
 }
 
 // Member is a node of the cluster, as in chronos.Member.

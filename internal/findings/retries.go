@@ -26,6 +26,9 @@ func (l *look) checkRetries(x *execution) {
 	isLonely := since >= j.state.LastSuccess
 	if x.Failures > 0 { // a single crash loses many attempts
 		l.count(&j.retrying, x, since)
+		if j.failedSinceSuccess == 0 && lastFailure > j.state.LastSuccess {
+			j.kind.jobsRetrying++
+		}
 		if since > j.state.LastSuccess {
 			j.failedSinceSuccess += int(x.Failures)
 		} else if lastFailure > j.state.LastSuccess {
@@ -51,6 +54,8 @@ func (l *look) checkOutage(j *job) {
 		problem = atLeast(l.isCut, plural(j.failedSinceSuccess, "attempt")) + " of job " + j.id + " have failed in a row"
 	case t.count >= outageAttempts && l.mostAttemptsFail(j.kind):
 		problem = "most attempts of job " + j.id + " fail"
+	case j.failedSinceSuccess > 0 && l.hasOutage(j.kind):
+		problem = "the attempts of job " + j.id + " fail"
 	default:
 		return
 	}
@@ -59,7 +64,7 @@ func (l *look) checkOutage(j *job) {
 	}
 	l.replace(&Finding{
 		Code: AttemptsFailing, Severity: Critical, Subject: t.subject, Since: timeOf(t.first), Error: t.error, ofWholeJob: true,
-		Text:   sentence("%s, and %s wait for a retry", problem, l.amount(t, "execution")),
+		Text:   sentence("%s, with %s waiting for a retry", problem, l.amount(t, "execution")),
 		Repair: "fix the cause, then: chronos retry " + j.id + " --all",
 	})
 }

@@ -39,7 +39,7 @@ func verdict(found []*Finding, isCut bool) []Finding {
 	return shorten(joinShared(causes, isCut), isCut)
 }
 
-func byUrgency(a, b Finding) int {
+func byUrgency(a, b *Finding) int {
 	if a.Severity != b.Severity || a.Code != b.Code {
 		return cmp.Or(slices.Index(Severities, a.Severity)-slices.Index(Severities, b.Severity), slices.Index(Codes, a.Code)-slices.Index(Codes, b.Code))
 	}
@@ -80,8 +80,8 @@ func (f *Finding) explains(effect *Finding) bool {
 }
 
 // withoutEffects leaves out the findings that others explain. A cause is as severe as its effects.
-func withoutEffects(found []*Finding) (causes []Finding) {
-	byIdentity := map[identity]*Finding{}
+func withoutEffects(found []*Finding) (causes []*Finding) {
+	byIdentity := make(map[identity]*Finding, len(found))
 	holders := map[string]*Finding{}
 	for _, f := range found {
 		byIdentity[f.identity()] = f
@@ -107,52 +107,24 @@ func withoutEffects(found []*Finding) (causes []Finding) {
 	}
 	for _, f := range found {
 		if causeOf(f) == nil {
-			causes = append(causes, *f)
+			causes = append(causes, f)
 		}
 	}
 	return causes
 }
 
-// joinShared keeps the first of the findings with a shared cause, and says in each text how many others it stands for.
-func joinShared(sorted []Finding, isCut bool) (joined []Finding) {
-	jobs := map[identity]int{}
-	for _, f := range sorted {
-		jobs[f.cause()]++
-		if jobs[f.cause()] == 1 {
-			joined = append(joined, f)
-		}
-	}
-	for i := range joined {
-		f := &joined[i]
-		if others := jobs[f.cause()] - 1; others > 0 {
-			f.Text = withRemark(f.Text, "likewise "+atLeast(isCut, plural(others, "other job")))
-		} else if f.others > 0 {
-			f.Text = withRemark(f.Text, "likewise "+atLeast(isCut, plural(f.others, "other execution")))
-		}
-	}
-	return joined
-}
-
-// cause identifies a finding after joinShared.
-func (f *Finding) cause() identity {
-	if f.shared != "" {
-		return identity{code: f.Code, shared: f.shared}
-	}
-	return f.identity()
-}
-
 // shorten keeps shownMax findings of each code and severity, and the first of each kind, so that one kind cannot crowd out
 // another. A further finding counts the rest.
-func shorten(sorted []Finding, isCut bool) (shown []Finding) {
+func shorten(sorted []*Finding, isCut bool) (shown []Finding) {
 	for len(sorted) > 0 {
 		first := sorted[0]
 		hasKind := map[string]bool{}
-		var rest []Finding
+		var rest []*Finding
 		for n := 0; len(sorted) > 0 && sorted[0].Code == first.Code && sorted[0].Severity == first.Severity; n++ {
 			f := sorted[0]
 			sorted = sorted[1:]
 			if n < shownMax || !hasKind[f.Subject.Kind] {
-				shown = append(shown, f)
+				shown = append(shown, *f)
 			} else {
 				rest = append(rest, f)
 			}

@@ -1,0 +1,106 @@
+package findings
+
+import (
+	"slices"
+	"time"
+)
+
+// ofHandler has the codes that probably have one cause if many jobs or groups of a kind have them.
+var ofHandler = []Code{Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing, Overdue}
+
+// cause identifies a finding after joinShared.
+func (f *Finding) cause() identity {
+	switch {
+	case f.isWidespread:
+		return f.causeInKind()
+	case f.shared != "":
+		return identity{code: f.Code, shared: f.shared}
+	}
+	return f.identity()
+}
+
+func (f *Finding) causeInKind() identity {
+	return identity{code: f.Code, kind: f.Subject.Kind, shared: "kind"}
+}
+
+// joinShared makes one finding of those with the same cause. It keeps their order, and does not change them.
+func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
+	inKind := map[identity]int{}
+	for _, f := range sorted {
+		if f.Subject.Kind != "" && slices.Contains(ofHandler, f.Code) {
+			inKind[f.causeInKind()]++
+		}
+	}
+	isWidespread := func(f *Finding) bool { return inKind[f.causeInKind()] > separateMax }
+	causeOf := func(f *Finding) identity {
+		if isWidespread(f) {
+			return f.causeInKind()
+		}
+		return f.cause()
+	}
+	byCause := map[identity][]*Finding{}
+	for _, f := range sorted {
+		byCause[causeOf(f)] = append(byCause[causeOf(f)], f)
+	}
+	for _, f := range sorted {
+		alike := byCause[causeOf(f)]
+		if f != alike[0] {
+			continue
+		}
+		one := *f
+		if others := countOthers(alike); others != "" {
+			one.Text = withRemark(f.Text, "likewise "+atLeast(isCut, others))
+		}
+		if isWidespread(f) {
+			one.isWidespread = true
+			one.Repair = repairOfAll(alike)
+		}
+		joined = append(joined, &one)
+	}
+	return joined
+}
+
+// countOthers says for what else the first of some findings stands, "" for nothing.
+func countOthers(alike []*Finding) string {
+	switch jobs := countJobs(alike); {
+	case jobs > 1:
+		return plural(jobs-1, "other job")
+	case len(alike) > 1:
+		return plural(len(alike)-1, "other group")
+	case alike[0].others > 0:
+		return plural(alike[0].others, "other execution")
+	}
+	return ""
+}
+
+func countJobs(found []*Finding) int {
+	jobs := map[string]bool{}
+	for _, f := range found {
+		jobs[f.Subject.Job] = true
+	}
+	return len(jobs)
+}
+
+// repairOfAll returns the repair of several findings with one code and kind.
+func repairOfAll(alike []*Finding) string {
+	first := alike[0]
+	kind := "--kind " + shellWord(first.Subject.Kind)
+	all := first.Subject.Job
+	if countJobs(alike) > 1 {
+		all = kind
+	}
+	switch {
+	case first.Code == Failing && first.Subject.Execution != "":
+		// The time spares older failures, for which later runs have made up.
+		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.Since.Compare(b.Since) })
+		all += " --all --since " + oldest.Since.Format(time.RFC3339)
+		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
+	case first.Code == AttemptsFailing || first.isRetried:
+		return "fix the cause, then: chronos retry " + all + " --all"
+	case first.Code == Hung:
+		return first.Repair + "; to see the others: chronos runs " + all + " --status running"
+	case first.Subject.Group != "":
+		return first.Repair + "; to see the others: chronos groups " + first.Subject.Job
+	}
+	return first.Repair + "; to see the others: chronos jobs " + kind
+}

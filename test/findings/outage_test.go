@@ -1,0 +1,66 @@
+package findings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+var afterMidnight = chronos.Cron("1 0 * * *")
+
+func TestOutageOfAKindIsOneFinding(t *testing.T) {
+	t.Parallel()
+	for code, job := range map[string]chronos.Job{
+		"failing":           {},
+		"paused-by-failure": {PauseOnFailure: true},
+		"attempts-failing":  {Retry: chronos.Retry{MaxAttempts: 9, Initial: time.Hour, NoJitter: true}},
+	} {
+		t.Run(code, func(t *testing.T) {
+			log, opts := withLog()
+			troubles.Play(t, opts, func(s *troubles.Service) {
+				s.MustHandle(rig.Fail)
+				job.Schedule = afterMidnight
+				for i := range 40 {
+					job.ID = fmt.Sprint("mail-", i)
+					s.MustPut(job)
+				}
+				s.Pass(20 * time.Minute)
+				f := want(s.T, s.Scheduler, code+" mail-0")[0]
+				if !strings.Contains(f.Text, "39 other jobs") || !strings.Contains(f.Repair, "--kind h") || f.Severity != chronos.SeverityCritical {
+					t.Errorf("for all jobs, it is %+v", f)
+				}
+				f = wantIn(onlyJob("mail-7"), s.T, s.Scheduler, code+" mail-7")[0]
+				if strings.Contains(f.Text, "other") || strings.Contains(f.Repair, "--kind") {
+					t.Errorf("for one job, it is %+v", f)
+				}
+				if lines := linesAbout(log.String(), f.Code); lines != "begins" {
+					t.Errorf("the log has %q", lines)
+				}
+			})
+		})
+	}
+}
+
+func TestManyGroupsAreJoinedAndFewJobsAreNot(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Fail)
+		s.MustHandleAs("digest", rig.Fail)
+		s.MustPut(chronos.Job{ID: "a", Schedule: afterMidnight})
+		s.MustPut(chronos.Job{ID: "b", Schedule: afterMidnight})
+		s.MustPut(chronos.Job{ID: "digest", Handler: "digest"})
+		for i := range 20 {
+			_, err := s.Schedule(s.Ctx, "digest", fmt.Sprint("g", i), afterMidnight, nil)
+			s.Must(err)
+		}
+		s.Pass(20 * time.Minute)
+		f := want(s.T, s.Scheduler, "failing a", "failing b", "failing digest g0")[2]
+		if !strings.Contains(f.Text, "19 other groups") || !strings.Contains(f.Repair, "redrive digest --all") {
+			t.Errorf("the finding is %+v", f)
+		}
+	})
+}
