@@ -62,12 +62,19 @@ async function cancelEach(ids, changed) {
   throw failure;
 }
 
+const were = (n) => plural(n, 'of them was', 'of them were');
+
 async function warningsOf(selection) {
   if (selection.stage === 'other') return ['Executions that somebody has canceled run, too. Due times that were skipped or missed need a backfill.'];
   const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
-  const dismissed = await countOf({ ...selection, dismissed: true });
-  const were = (n) => plural(n, 'of them was', 'of them were');
-  return [lost > 0 && `${were(lost)} lost, and may have done the work already.`, dismissed > 0 && `${were(dismissed)} dismissed, and will run, too.`];
+  return lost > 0 ? [`${were(lost)} lost, and may have done the work already.`] : [];
+}
+
+// redriveChoices leaves out the dismissed executions by default, because somebody may have done their work by hand.
+function redriveChoices(total, dismissed) {
+  const choice = (label, value) => ({ label, confirm: `Run ${plural(value.count, 'execution')} again`, value });
+  const others = total - dismissed;
+  return dismissed > 0 && others > 0 ? [choice(`Only the ${count(others)} that nobody has dismissed`, { dismissed: false, count: others }), choice(`All ${count(total)}`, { count: total })] : [];
 }
 
 export function bulkBar(after) {
@@ -83,13 +90,17 @@ export function bulkBar(after) {
     const phases = action === 'cancel' && !ids && await readPhases(selection);
     const [total, warnings] = await Promise.all([ids ? ids.length : phases ? phases.count : countOf(selection), action === 'redrive' ? warningsOf(selection) : []]);
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
+    const dismissed = action === 'redrive' ? await countOf({ ...selection, dismissed: true }) : 0;
+    if (dismissed > 0) warnings.push(`${were(dismissed)} dismissed.`);
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
       title: question(noun), text: [which, how.text, ...warnings, phases && h('strong', null, phasesText(phases))].filter(Boolean), confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close',
-      choices: phases ? cancelChoices(phases) : [], fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
+      choices: phases ? cancelChoices(phases) : redriveChoices(total, dismissed), fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
-    if (yes) await run(action, { ...selection, phase: yes.choice?.phase }, { ids, total: yes.choice?.count ?? total, note: yes.note });
+    if (!yes) return;
+    const { count: chosen = total, ...filter } = yes.choice ?? {};
+    await run(action, { ...selection, ...filter }, { ids, total: chosen, note: yes.note });
   }
 
   // run changes total executions, by their IDs if there are any, and says how that has ended.
