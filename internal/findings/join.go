@@ -99,8 +99,10 @@ func repairOfAll(alike []*Finding) string {
 		return "fix the cause, then: chronos retry " + all + " --all"
 	case first.Code == Hung:
 		return first.Repair + "; to see the others: chronos runs " + all + " --status running"
-	case first.Subject.Group != "":
-		return first.Repair + "; to see the others: chronos groups " + first.Subject.Job
+	case all != kind && first.Code == Blocked:
+		return first.Repair + "; to see the others: chronos paused-groups " + all
+	case all != kind:
+		return first.Repair + "; to see the others: chronos schedules " + all
 	}
 	return first.Repair + "; to see the others: chronos jobs " + kind
 }

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+func TestRepairsOfAnOutageWorkAsPrinted(t *testing.T) {
+	for verb, row := range map[string]struct {
+		job          chronos.Job
+		jobs, remain int
+	}{
+		"redrive":       {jobs: 12},
+		"dismiss":       {jobs: 12},
+		"retry":         {jobs: 12, job: chronos.Job{Retry: hourly}},
+		"jobs":          {jobs: 12, job: chronos.Job{PauseGroupOnFailure: true}, remain: 1},
+		"paused-groups": {jobs: 1, job: chronos.Job{PauseGroupOnFailure: true}, remain: 1},
+	} {
+		troubles.Play(t, chronos.Options{Logger: quiet}, func(s *troubles.Service) {
+			s.MustHandle(func(context.Context, chronos.Execution) error {
+				if time.Since(rig.Epoch) < time.Minute {
+					return troubles.ErrRefused
+				}
+				return nil
+			})
+			for i := range 12 {
+				row.job.ID = fmt.Sprint("mail-", i%row.jobs)
+				if i < row.jobs {
+					s.MustPut(row.job)
+				}
+				s.MustTrigger(row.job.ID, chronos.TriggerRequest{Group: fmt.Sprint(i)})
+			}
+			s.Pass(2 * time.Minute)
+			w := terminalOf(s.T, s.Scheduler)
+			repair := w.statusFindings()[0].Repair
+			command := regexp.MustCompile("chronos " + verb + " [^;]*").FindString(repair)
+			if command == "" {
+				s.T.Fatalf("the repair %q lacks %s", repair, verb)
+			}
+			w.want(exitDone, strings.Fields(command)[1:]...)
+			s.Pass(time.Second)
+			if found := w.statusFindings(); len(found) != row.remain {
+				s.T.Errorf("after %s: %+v", command, found)
+			}
+		})
+	}
+}
