@@ -34,21 +34,33 @@ type lead struct {
 func (l *look) walk(all list) {
 	w := &walker{look: l, list: all}
 	mark := l.finder.bookmarks[all.name]
-	budget := listBudget
-	if mark.next != "" {
-		budget = glanceBudget
-	}
-	next := w.checkFrom("", budget)
+	beginning, further := l.budgets(mark)
+	next := w.checkFrom("", beginning)
 	if next != "" {
 		for _, one := range mark.troubled {
 			w.checkEntry(one.key)
 		}
-		next = w.checkFrom(cmp.Or(mark.next, next), listBudget)
+		next = w.checkFrom(cmp.Or(mark.next, next), further)
 		l.isCut = true
 		l.hasOverflowed = l.hasOverflowed || len(w.troubled) >= rememberedMax
 	}
 	l.finder.bookmarks[all.name] = bookmark{next, w.troubled}
 }
+
+// budgets returns what a look spends on the beginning of a list, and on its further part.
+func (l *look) budgets(mark bookmark) (beginning, further int) {
+	switch {
+	case mark.next == "":
+		return listBudget, listBudget
+	case l.followsFlood():
+		return glanceBudget, glanceBudget
+	}
+	return glanceBudget, listBudget
+}
+
+// followsFlood reports whether a look has just found more troubles than it can remember. More of them tell a dashboard
+// that polls nothing new.
+func (l *look) followsFlood() bool { return l.age(l.finder.floodAt).Abs() < lookEvery }
 
 // trimBookmarks bounds the troubles that the next look checks again. It keeps those that are shown, so that a flood of one
 // trouble does not push out another.

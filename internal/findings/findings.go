@@ -57,6 +57,7 @@ type Finder struct {
 
 	mu        sync.Mutex // allows one look at a time, and guards the fields below
 	suspects  sample
+	floodAt   int64 // of the last look that has overflowed with its full budget
 	bookmarks map[string]bookmark
 	baselines map[uint32]baseline    // by kind
 	firstSeen map[identity]time.Time // of the findings whose beginning the state does not record

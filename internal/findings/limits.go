@@ -49,7 +49,7 @@ const (
 	// and a record costs recordCost and 1 for each KiB of its output.
 	listBudget = 40_000
 	recordCost = 10
-	// glanceBudget is for the beginning of a list while the looks are on their way through its rest.
+	// glanceBudget replaces it while the looks are on their way through a long list (see look.budgets).
 	glanceBudget = listBudget / 10
 
 	rememberedMax = 1_000 // entries of a list

@@ -60,6 +60,9 @@ func (l *look) checkWork(r *store.Reader) error {
 	}
 	l.checkRun()
 	l.trimBookmarks()
+	if l.hasOverflowed && !l.followsFlood() {
+		l.finder.floodAt = l.now
+	}
 	return l.err
 }
 
