@@ -111,6 +111,31 @@ func TestFewSuccessesHideNoOutage(t *testing.T) {
 	})
 }
 
+func TestOneItemCountsFromItsThirdFailure(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(context.Context, chronos.Execution) error { return chronos.RetryAfter(time.Hour, rig.ErrBoom) })
+		s.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 20}})
+		enqueue(s.Node, "job", 1, 0)
+		s.Pass(90 * time.Minute)
+		want(s.T, s.Scheduler)
+		s.Pass(time.Hour)
+		want(s.T, s.Scheduler, "attempts-failing job")
+	})
+}
+
+func TestNewJobMayTakeAsLongAsItsKind(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Busy(30 * time.Minute))
+		s.MustPut(chronos.Job{Parallel: 5})
+		enqueue(s.Node, "job", 5, 0)
+		s.Pass(2 * time.Hour)
+		s.MustPut(chronos.Job{ID: "new"})
+		enqueue(s.Node, "new", 1, 0)
+		s.Pass(25 * time.Minute)
+		want(s.T, s.Scheduler)
+	})
+}
+
 func TestFailureOfARemovedJobCounts(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		s.MustHandle(rig.Fail)
