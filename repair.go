@@ -58,7 +58,7 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 // RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails
 // again meanwhile is not repeated. It returns how many it has redriven, also with an error. If a job is busy,
 // its executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace),
-// and executions that Redrive refuses for other reasons, such as those of a deleted job.
+// dismissed executions, and those that Redrive refuses, for example because their job is deleted.
 //
 // Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
 // other calls and jobs go on. It refuses a Query that selects by nothing.
@@ -67,6 +67,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool)) // somebody may have done their work by hand
 	unsuccessful := func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
@@ -120,7 +121,7 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 // not exist. It also applies to work that never ran: StatusSkipped, StatusMissed and StatusDropped. It returns how
 // many executions it has dismissed, also with an error. Name the operator with WithActor, for NotableChanges.
 //
-// A dismissed execution keeps its status, and Redrive and RedriveAll can still run it. It is no unrepaired failure
+// A dismissed execution keeps its status, and RedriveAll leaves it; Redrive runs it. It is no unrepaired failure
 // and causes no finding, unless it fails again. Dismissing a job's last failure sets JobState.Failures to 0. If
 // retention has removed that execution, select by Query.Job alone.
 //

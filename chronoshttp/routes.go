@@ -47,7 +47,7 @@ var (
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
 		paramAwaitsRetry, paramPhase,
-		{name: "dismissed", kind: "boolean", doc: "only those that somebody has dismissed, or only the others"},
+		{name: "dismissed", kind: "boolean", doc: "only those that somebody has dismissed, or only the others, which is the default of executions:redrive"},
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{paramNewest, paramNote})
 )

@@ -74,7 +74,11 @@ async function warningsOf(selection) {
 function redriveChoices(total, dismissed) {
   const choice = (label, value) => ({ label, confirm: `Run ${plural(value.count, 'execution')} again`, value });
   const others = total - dismissed;
-  return dismissed > 0 && others > 0 ? [choice(`Only the ${count(others)} that nobody has dismissed`, { dismissed: false, count: others }), choice(`All ${count(total)}`, { count: total })] : [];
+  if (dismissed === 0) return [];
+  return [
+    others > 0 && choice(`Only the ${count(others)} that nobody has dismissed`, { dismissed: false, count: others }),
+    choice(`Only the ${count(dismissed)} that somebody has dismissed`, { dismissed: true, count: dismissed }),
+  ].filter(Boolean);
 }
 
 export function bulkBar(after) {

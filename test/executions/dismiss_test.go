@@ -56,7 +56,12 @@ func TestDismissalLastsUntilTheNextFailure(t *testing.T) {
 		if !x.Dismissed || x.DismissedBy != "ann" {
 			r.T.Errorf("after the restore: %+v", x)
 		}
-		wantCount(r, 2)(r.RedriveAll(r.Ctx, wholeJob))
+		wantCount(r, 0)(r.RedriveAll(r.Ctx, wholeJob))
+		for _, dismissed := range r.Ledger("job") {
+			_, err := r.Redrive(r.Ctx, dismissed.ID)
+			r.Must(err)
+			time.Sleep(time.Second)
+		}
 		r.AdvanceTo("00:05:00")
 		wantFailures(r, 2, 2)
 		if x = r.MustExecution(x.ID); x.Dismissed || x.DismissedBy != "" {
