@@ -123,6 +123,18 @@ func TestOneItemCountsFromItsThirdFailure(t *testing.T) {
 	})
 }
 
+func TestItemIsBlockedOnlyAfterALongWait(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(context.Context, chronos.Execution) error { return chronos.RetryAfter(time.Hour, rig.ErrBoom) })
+		s.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 20}})
+		enqueue(s.Node, "job", 2, 0)
+		s.Pass(4 * time.Minute)
+		want(s.T, s.Scheduler)
+		s.Pass(2 * time.Minute)
+		want(s.T, s.Scheduler, "blocked job")
+	})
+}
+
 func TestNewJobMayTakeAsLongAsItsKind(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		s.MustHandle(rig.Busy(30 * time.Minute))
