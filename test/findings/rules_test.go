@@ -135,6 +135,35 @@ func TestItemIsBlockedOnlyAfterALongWait(t *testing.T) {
 	})
 }
 
+func TestDroppedWorkSaysWhy(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Busy(time.Second))
+		s.MustPut(chronos.Job{})
+		enqueue(s.Node, "job", 3, 0)
+		s.Pass(time.Minute)
+		if text := want(s.T, s.Scheduler, "dropped job")[0].Text; !strings.Contains(text, "because it was busy") {
+			t.Errorf("the finding says %q", text)
+		}
+	})
+}
+
+func TestOneSlowAttemptIsNoTrend(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if x.Group != "" {
+				time.Sleep(time.Minute)
+			}
+			return rig.Busy(time.Second)(ctx, x)
+		})
+		s.MustPut(chronos.Job{Parallel: 9})
+		enqueue(s.Node, "job", 9, 0)
+		s.Pass(26 * time.Hour)
+		enqueue(s.Node, "job", 1, 1)
+		s.Pass(3 * time.Minute)
+		want(s.T, s.Scheduler)
+	})
+}
+
 func TestNewJobMayTakeAsLongAsItsKind(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		s.MustHandle(rig.Busy(30 * time.Minute))
