@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261231121557-3685a84eb70a
+require github.com/chronos-go/chronos v0.0.0-20261231145125-8307b3832901
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

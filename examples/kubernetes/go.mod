@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/examples/kubernetes
 go 1.26.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231121557-3685a84eb70a
-	github.com/chronos-go/chronos/backup/s3store v0.0.0-20261231121557-3685a84eb70a
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261231121557-3685a84eb70a
+	github.com/chronos-go/chronos v0.0.0-20261231145125-8307b3832901
+	github.com/chronos-go/chronos/backup/s3store v0.0.0-20261231145125-8307b3832901
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261231145125-8307b3832901
 	k8s.io/api v0.36.6
 	k8s.io/apimachinery v0.36.6
 	sigs.k8s.io/yaml v1.6.0
