@@ -95,7 +95,7 @@ func answersInScope(t *testing.T, scope bridge.Scope) map[string]string {
 		answers["CancelAll"] = fmt.Sprint(r.CancelAll(ctx, chronos.Query{Group: "a"}))
 		answers["CancelGroup"] = fmt.Sprint(r.CancelGroup(ctx, "paused", "b"))
 		answers["Erase"] = fmt.Sprint(r.Erase(ctx, "c"))
-		answers["DismissAll"] = fmt.Sprint(r.DismissAll(ctx, chronos.Query{Job: "failed"}))
+		answers["DismissAll"] = fmt.Sprint(r.DismissAll(ctx, chronos.Query{Job: "bounced"}))
 		answers["RedriveAll"] = fmt.Sprint(r.RedriveAll(ctx, chronos.Query{Job: "failed"}))
 		answers["RetryNow"] = fmt.Sprint(r.RetryNow(ctx, chronos.Query{Job: "retrying"}))
 		_, err = r.Trigger(ctx, "expired", chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + "one"})
@@ -125,7 +125,7 @@ func fillForScopes(r *rig.Node) {
 		return nil
 	})
 	r.Start()
-	for _, id := range []string{"sparse", "failed", "retrying", "paused", "daily"} {
+	for _, id := range []string{"sparse", "failed", "bounced", "retrying", "paused", "daily"} {
 		r.MustPut(chronos.Job{ID: id, Handler: "h", Parallel: 2})
 	}
 	_, err := r.Schedule(r.Ctx, "daily", "d", chronos.Cron("0 12 * * *"), nil)
@@ -143,6 +143,7 @@ func fillForScopes(r *rig.Node) {
 	trigger("failed", 2, chronos.TriggerRequest{Note: "fail"})
 	trigger("sparse", ledger.PageSize, chronos.TriggerRequest{At: time.Now().Add(24 * time.Hour)})
 
+	trigger("bounced", 2, chronos.TriggerRequest{Note: "fail"})
 	trigger("retrying", 2, chronos.TriggerRequest{Note: "retry"})
 	for _, group := range []string{"a", "b", "c"} {
 		r.Must(r.PauseGroup(r.Ctx, "paused", group, ""))
