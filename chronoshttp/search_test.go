@@ -63,6 +63,6 @@ func TestSearchForAnExecution(t *testing.T) {
 		}
 		equal(t, "its ID", finds(r, id), true)
 		equal(t, "another ID", finds(r, id+"0"), false)
-		equal(t, "a stranger", finds(r.as(allowing(func(a Access) bool { return a.Job == "" })), id), false)
+		equal(t, "a caller who may read no job", finds(r.as(allowing(func(a Access) bool { return a.Job == "" })), id), false)
 	})
 }
