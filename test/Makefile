@@ -222,7 +222,7 @@ fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 PEERS     ?=
 BENCHTIME ?= 1s
 
-.PHONY: bench-peers bench-peers-short everyday everyday-slow
+.PHONY: bench-peers bench-peers-short everyday everyday-slow figures
 
 bench-peers:
 	$(GO) test -C bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
@@ -234,3 +234,10 @@ everyday: # the tutorial's queue beside River and asynq, on a PostgreSQL and a R
 	GO=$(GO) bench/with-servers -case everyday -count 3 $(PEERS)
 everyday-slow: # one node and three, with 2 ms more for each sync; the goals that it prints are those of a fast disk
 	GO=$(GO) bench/with-servers -slow-disk -case 'everyday(-three)?$$' -count 3 $(PEERS)
+
+# One run gives all figures of docs/performance.md, so that they can be compared with each other.
+FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
+
+figures: everyday everyday-slow memory backup-cost
+	$(FIGURES) -count 3 -case '^(rate|late-one|late-many|put-one|put-many|empty)$$' -engine '^(chronos|chronos-trigger|robfig|gocron|river|asynq|nothing)$$'
+	$(FIGURES) -case '^(trickle|day31|schedules)$$'
