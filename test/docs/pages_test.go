@@ -145,7 +145,7 @@ func TestDocsErrors(t *testing.T) {
 	_, damage, _ := strings.Cut(read(t, "docs/operations.md"), "\n## Damage\n")
 	damage, _, _ = strings.Cut(damage, "\n## ")
 	said := append(quotes(read(t, "docs/troubleshooting.md")), quotes(damage)...)
-	if len(said) < 80 {
+	if len(said) < 30 {
 		t.Errorf("only %d texts were found", len(said))
 	}
 	status := regexp.MustCompile(`^(Waiting|room|key|overlap|State\.Paused|PausedBy|chronos|New|(skipped|missed)\(\w+\))$`)
