@@ -52,18 +52,17 @@ func TestPutExamples(t *testing.T) {
 	})
 }
 
-// TestDefinitionIsDocumented compares the table of docs/http.md with the fields that a
-// definition has.
+// TestDefinitionIsDocumented checks that openapi.json names each field of a definition.
 func TestDefinitionIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/http.md")
+	page, err := os.ReadFile("openapi.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	fields := reflect.TypeFor[definitionJSON]()
 	for i := range fields.NumField() {
 		name, _, _ := strings.Cut(fields.Field(i).Tag.Get("json"), ",")
-		if !strings.Contains(string(page), "`"+name+"`") {
-			t.Errorf("docs/http.md does not name the field %s of a definition", name)
+		if !strings.Contains(string(page), `"`+name+`": {`) {
+			t.Errorf("openapi.json does not name the field %s of a definition", name)
 		}
 	}
 }
