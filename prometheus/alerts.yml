@@ -1,4 +1,4 @@
-# The alerts that docs/failures.md lists. Adjust their numbers to your jobs. Each node reports the
+# The alerts that docs/monitoring.md lists. Adjust their numbers to your jobs. Each node reports the
 # metrics of the whole cluster: if you have several clusters, add the label that tells them apart
 # to each "by" and "on", and to the aggregations without one.
 #

@@ -56,7 +56,7 @@ func read(t *testing.T, path string) string {
 
 func TestTable(t *testing.T) {
 	listed := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(chronos_\\w+)` \\|").FindAllStringSubmatch(read(t, "../docs/telemetry.md"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(chronos_\\w+)` \\|").FindAllStringSubmatch(read(t, "../docs/monitoring.md"), -1) {
 		if listed[row[1]] {
 			t.Errorf("%s is listed twice", row[1])
 		}
@@ -65,12 +65,12 @@ func TestTable(t *testing.T) {
 	there := names(t)
 	for name := range there {
 		if !listed[name] {
-			t.Errorf("docs/telemetry.md does not list %s", name)
+			t.Errorf("docs/monitoring.md does not list %s", name)
 		}
 	}
 	for name := range listed {
 		if !there[name] {
-			t.Errorf("docs/telemetry.md lists %s, which is no metric", name)
+			t.Errorf("docs/monitoring.md lists %s, which is no metric", name)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(text), &file); err != nil {
 		t.Fatal(err)
 	}
-	docs := read(t, "../docs/failures.md")
+	docs := read(t, "../docs/monitoring.md")
 	exprs := map[string]string{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
@@ -189,13 +189,13 @@ func TestAlerts(t *testing.T) {
 			}
 			exprs[r.Alert] = r.Expr
 			if !strings.Contains(docs, "\n| `"+r.Alert+"` |") {
-				t.Errorf("docs/failures.md does not list %s", r.Alert)
+				t.Errorf("docs/monitoring.md does not list %s", r.Alert)
 			}
 		}
 	}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(Chronos\\w+)` \\|").FindAllStringSubmatch(docs, -1) {
 		if exprs[row[1]] == "" {
-			t.Errorf("docs/failures.md lists the alert %s, which is no rule", row[1])
+			t.Errorf("docs/monitoring.md lists the alert %s, which is no rule", row[1])
 		}
 	}
 	expressions(t, exprs)
@@ -223,7 +223,7 @@ func TestSnippets(t *testing.T) {
 			compiled.WriteString(squeeze(read(t, f)))
 		}
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "../docs/telemetry.md"), -1)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "../docs/monitoring.md"), -1)
 	if len(blocks) < 3 {
 		t.Fatalf("%d snippets", len(blocks))
 	}

@@ -9,13 +9,13 @@ import (
 )
 
 func TestDocsExplainEachFinding(t *testing.T) {
-	page, err := os.ReadFile("docs/findings.md")
+	page, err := os.ReadFile("docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, code := range findings.Codes {
 		if !strings.Contains(string(page), "`"+string(code)+"`") {
-			t.Errorf("docs/findings.md lacks %s", code)
+			t.Errorf("docs/monitoring.md lacks %s", code)
 		}
 	}
 }
