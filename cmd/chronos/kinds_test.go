@@ -67,7 +67,7 @@ func exportsOfLastWeek(r *rig.Node) {
 }
 
 func TestStuckTranscript(t *testing.T) {
-	page := readTranscript(t, "## What is stuck")
+	page := readTranscript(t, "## A queue is stuck")
 	inShop(t, exportsOfLastWeek, func(s *shop) {
 		enqueue(s.r, "bookings", 12, chronos.TriggerRequest{Group: "hotel-5", At: time.Now().Add(time.Hour)})
 		enqueue(s.r, "exports", 40, chronos.TriggerRequest{Group: "hotel-3"})
@@ -78,7 +78,9 @@ func TestStuckTranscript(t *testing.T) {
 				got.WriteString(line + s.want(exitDone, strings.Fields(args)...))
 			}
 		}
-		page.compare(s.t, strings.NewReplacer("2000-01-", "2027-03-", s.poisoned, "bookings:0d5c2e6f0b1f8000-7k2m").Replace(got.String()))
+		asShown := strings.NewReplacer("2000-01-", "2027-03-", s.poisoned, "bookings:0d5c2e6f0b1f8000-7k2m")
+		page.compare(s.t, asShown.Replace(got.String()))
+		golden(s.t, "why_blocked.txt", asShown.Replace(s.want(exitDone, "why", "bookings")))
 	})
 }
 

@@ -92,17 +92,21 @@ func (o *outage) send(_ context.Context, x chronos.Execution) error {
 	return nil
 }
 
-// The outage in docs/command.md goes as the page says, and each reminder is sent once.
+// The outage in docs/runbook.md goes as the page says, and each reminder is sent once.
 func TestOutageTranscript(t *testing.T) {
 	page := readTranscript(t, "## Many failed items")
 	inOutage(t, func(t *testing.T, o *outage) {
-		var got strings.Builder
-		for line := range strings.Lines(page.text) {
-			if args, typed := strings.CutPrefix(line, "$ chronos "); typed {
-				got.WriteString(line + strings.ReplaceAll(o.want(exitDone, strings.Fields(args)...), "2000-01-", "2027-03-"))
+		play := func(script string) string {
+			var got strings.Builder
+			for line := range strings.Lines(script) {
+				if args, typed := strings.CutPrefix(line, "$ chronos "); typed {
+					got.WriteString(line + strings.ReplaceAll(o.want(exitDone, strings.Fields(args)...), "2000-01-", "2027-03-"))
+				}
 			}
+			return got.String()
 		}
-		page.compare(t, got.String())
+		golden(t, "outage.txt", play("$ chronos status\n$ chronos jobs --failing\n$ chronos runs reminders --group order-1117\n"))
+		page.compare(t, play(page.text))
 		for order, n := range o.sent {
 			if n != 1 || len(o.sent) != 250 {
 				t.Fatalf("%d orders were sent, %s %d times", len(o.sent), order, n)

@@ -13,9 +13,9 @@ var asRecorded = strings.NewReplacer(
 	"At 02:30", "At 01:31", "30m ago", "26s ago", "02:00:42", "00:32:20",
 )
 
-// The incident in docs/command.md goes as the page says. A comment in it brings the database back.
+// The incident in docs/runbook.md goes as the page says. A comment in it brings the database back.
 func TestTranscript(t *testing.T) {
-	page := readTranscript(t, "# Command line")
+	page := readTranscript(t, "## A job has failed")
 	inIncident(t, func(t *testing.T, i *incident) {
 		var got strings.Builder
 		for _, line := range strings.SplitAfter(page.text, "\n") {
@@ -42,9 +42,9 @@ func TestTranscript(t *testing.T) {
 	})
 }
 
-const commandPage = "../../docs/command.md"
+const commandPage = "../../docs/runbook.md"
 
-// transcript is a block of docs/command.md, with the rest of the page.
+// transcript is a block of docs/runbook.md, with the rest of the page.
 type transcript struct{ before, text, after string }
 
 // readTranscript returns the first transcript below a heading.

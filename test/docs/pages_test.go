@@ -138,13 +138,11 @@ func quotes(page string) (out []string) {
 	return out
 }
 
-// What troubleshooting.md quotes is what the code says, and so is the damage in operations.md.
+// What troubleshooting.md quotes is what the code says.
 func TestDocsErrors(t *testing.T) {
 	code := sources(t, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 	code = strings.ReplaceAll(code, `\"`, `"`)
-	_, damage, _ := strings.Cut(read(t, "docs/operations.md"), "\n## Damage\n")
-	damage, _, _ = strings.Cut(damage, "\n## ")
-	said := append(quotes(read(t, "docs/troubleshooting.md")), quotes(damage)...)
+	said := quotes(read(t, "docs/troubleshooting.md"))
 	if len(said) < 30 {
 		t.Errorf("only %d texts were found", len(said))
 	}

@@ -26,7 +26,7 @@ func (w *week) tryCommand(args ...string) (stdout, stderr string, err error) {
 	return string(out), complaints.String(), err
 }
 
-// quietly runs the command until it succeeds: "After an interruption, repeat the command" (docs/command.md).
+// quietly runs the command until it succeeds: "After an interruption, repeat the command" (docs/runbook.md).
 func (w *week) quietly(args ...string) (out string) {
 	w.Helper()
 	w.awaitEvery(time.Second, "chronos "+strings.Join(args, " ")+" succeeds", func() bool {
@@ -112,7 +112,7 @@ func (w *week) awaitCleared(alarms ...alarm) {
 	w.await(fmt.Sprint("the pager has cleared ", alarms), func() bool { return !slices.ContainsFunc(alarms, w.pager.fires) })
 }
 
-// redriveAll repeats what has failed, until its alert has ended (docs/command.md, "Many failed items").
+// redriveAll repeats what has failed, until its alert has ended (docs/runbook.md, "Many failed items").
 func (w *week) redriveAll() {
 	w.Helper()
 	w.awaitEvery(4**minute, "no failure is left", func() bool {
@@ -121,7 +121,7 @@ func (w *week) redriveAll() {
 	})
 }
 
-// retryAll ends the delays of all retries (docs/command.md, "What is stuck").
+// retryAll ends the delays of all retries (docs/runbook.md, "Many failed items").
 func (w *week) retryAll() {
 	w.Helper()
 	w.chronos("retry", "--all", "--status", "pending")

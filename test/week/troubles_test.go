@@ -78,7 +78,7 @@ func (w *week) crashingRelease() {
 }
 
 // mailOutage has two halves. First the server fails, and mails wait for their retries. Then it is back, but refuses
-// the shop, and they fail for good (docs/command.md, "Many failed items").
+// the shop, and they fail for good (docs/runbook.md, "Many failed items").
 func (w *week) mailOutage() {
 	retries, failures := alarmOf("", "ChronosAttemptsFail"), itemsFailed("signup")
 	w.expect(retries, failures)
@@ -120,7 +120,7 @@ func (w *week) poisonedOrder() {
 const floodedCustomers = 10
 
 // flood is more mail of one tenant than the mail server takes. Another tenant's mail passes it. A pause stops the
-// tenant until the server has room (docs/command.md, "One customer").
+// tenant until the server has room (docs/runbook.md, "Pause a job or a customer").
 func (w *week) flood() {
 	backlog := alarmOf("newsletter", "ChronosQueueOld")
 	w.expect(backlog)
@@ -169,7 +169,7 @@ func (w *week) killedMachine() {
 }
 
 // lostCluster takes all workers with their disks, and the newest backups. New workers restore the one before
-// (docs/backups.md), and the shop's outbox repeats the calls since (docs/troubleshooting.md, "After a restore").
+// (docs/backups.md), and the shop's outbox repeats the calls since (docs/runbook.md, "After a restore").
 func (w *week) lostCluster() {
 	down, waiting, restored := alarmOf("", "ChronosDown"), alarmOf("", "ChronosNotReady"), alarmOf("", "ChronosRestored")
 	w.expect(down, waiting, restored)
