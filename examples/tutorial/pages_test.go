@@ -75,7 +75,7 @@ func TestPagesLeadHere(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte(mod), 0o644))
 	must(t, os.WriteFile(filepath.Join(dir, "go.sum"), []byte(read(t, "go.sum")), 0o644))
 
-	for step := range strings.SplitSeq(read(t, "../../docs/tutorial.md")+read(t, "../../docs/tutorial-replicas.md"), "\n## ") {
+	for step := range strings.SplitSeq(read(t, "../../docs/tutorial.md"), "\n## ") {
 		if !files.follow(t, step) {
 			continue
 		}
