@@ -154,10 +154,10 @@ func TestDocsErrors(t *testing.T) {
 	}
 }
 
-// The tests that guarantees.md names exist.
+// The tests that test/README.md names exist.
 func TestDocsProofs(t *testing.T) {
 	tests := sources(t, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "docs/guarantees.md"), -1)
+	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "test/README.md"), -1)
 	if len(named) < 30 {
 		t.Errorf("only %d tests are named", len(named))
 	}
