@@ -126,6 +126,13 @@ type Summary struct {
 }
 
 // A batch triggers its items, waits until all have ended, and then triggers a completion job.
+//
+// The photos must have distinct names, because the names are part of the keys. Items with a Key stay for Retention.Age,
+// so the counts are right if the batch takes less time than that. Executions with the same query lists the items with
+// their outputs.
+//
+// To stop a batch, call Cancel for its execution, and then CancelGroup for its items. If you redrive an item later, the
+// completion job does not run again.
 func Example_batch() {
 	const poll = 10 * time.Millisecond
 	resizePhoto := func(_ context.Context, _ chronos.Execution, photo string) error {
@@ -211,7 +218,11 @@ func addKey(secret []byte) error { // 32 random bytes
 	return err
 }
 
-// A type that encrypts its JSON keeps payloads and the results of steps out of the directory and the backups.
+// A type that encrypts its JSON keeps payloads and the results of steps out of the directory and the backups. Groups,
+// idempotency keys, notes, names of steps, errors, outputs and logs stay readable.
+//
+// Add the encryption keys before you call Run or Trigger. To rotate a key, first deploy the new key at the end of the
+// list, and then deploy it at the front. Keep the old key while an execution that you may redrive still needs it.
 func Example_encryptedPayloads() {
 	ctx := context.Background()
 	if err := addKey([]byte("take this from your secret store")); err != nil {

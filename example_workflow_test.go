@@ -33,7 +33,18 @@ func defineApproval(s *chronos.Scheduler, apply func(context.Context, chronos.Ex
 	return ask, decide
 }
 
-// The timer and the answer race for one Key, so a request gets one decision.
+// An approval with a timeout. The timer and the answer trigger the same job with the same Key, so only the first of
+// them decides.
+//
+// Call ask before you notify the approver, and decide with the answer. Show the verdict that decide returns: a late
+// answer gets "expired", and a second click gets the first verdict. Both calls are safe to repeat, and you need not
+// cancel the timer.
+//
+// The timer must be a job of its own. An item takes its key when it is stored, so a delayed item of the job "decided"
+// would win against every answer.
+//
+// A key lasts for Retention.Age. Keep the timeout shorter than that, and refuse answers to older requests. If the timer
+// is late, as after an outage, an answer can win after the deadline.
 func Example_approval() {
 	applied := make(chan Decision)
 	s, err := chronos.New(chronos.Options{InMemory: true})
@@ -90,7 +101,21 @@ func defineRefund(s *chronos.Scheduler, refund func(context.Context, chronos.Exe
 	})
 }
 
-// A follower hears of each final failure, also of one that the handler cannot see.
+// A refund after a final failure. Do not refund in the failing handler: after a timeout its context has ended, and
+// after a crash it may never run again. Here the job "order-failed" follows the failures of "order", and triggers one
+// refund for each, so that a failing refund holds up no other.
+//
+// Let the refund ask your payment provider whether the order was charged, because a crash can come between the charge
+// and the record of its Step. Use the order's ID as the idempotency key. Do not redrive an order that was refunded,
+// because its saved steps say that it is paid.
+//
+// To hold refunds, pause "refund". While "order-failed" is paused, it discards failures, so resume that job first after
+// a restore with Hold. An order that a restore ends as lost gets no refund, because it may have succeeded after the
+// backup. Check such orders by hand.
+//
+// Only an order that was triggered with a payload gets a refund, so let a group's schedule trigger the order instead of
+// running it. A canceled order is not a failure. To refund it too, use FollowAny, and skip the parents that have
+// succeeded.
 func Example_refund() {
 	refunded := make(chan string)
 	s, err := chronos.New(chronos.Options{InMemory: true})

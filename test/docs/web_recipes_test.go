@@ -16,7 +16,7 @@ import (
 	"github.com/chronos-go/chronos/chronostest"
 )
 
-// These tests run the recipes for a web service in docs/recipes.md and docs/handlers.md.
+// These tests run the recipes for a web service in docs/queue.md, docs/schedules.md and docs/handlers.md.
 
 func TestRecipePoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestRecipeWaitInARequest(t *testing.T) {
 		ask := func(order Order) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil)
 			func() {
-				item, err := quote.Trigger(r.Context(), order, chronos.TriggerRequest{Key: order.ID}) // a key keeps the result for 30 days
+				item, err := quote.Trigger(r.Context(), order, chronos.TriggerRequest{Key: order.ID}) // a key keeps the result
 				if err != nil {
 					http.Error(w, "try again later", http.StatusServiceUnavailable)
 					return
