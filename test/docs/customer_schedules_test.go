@@ -18,8 +18,11 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// These tests run the code of docs/customer-schedules.md.
+// docs/schedules.md links to the recipes in this file, and the tests run them.
 
+// checkTyped parses a schedule that a user has typed, and refuses it if two due times are less than 15 minutes apart.
+// It refuses unions and options, which could hide a burst that begins in ten years. Store the result, and show the user
+// its Describe and NextN. customerID may have the same characters as the ID of a job.
 func checkTyped(text, customerID string, zone *time.Location) (chronos.Schedule, error) {
 	schedule := chronos.Cron(text).DefaultZone(zone)
 	if strings.ContainsAny(schedule.String(), "|;") {
@@ -64,7 +67,24 @@ func hasMoved(ctx context.Context, s *chronos.Scheduler, at time.Time) (bool, er
 	return at.After(mark.State.CreatedAt.Add(time.Minute)), err // by then, all nodes know the mark
 }
 
-// move copies schedules to the job "digest", and then stores the mark.
+// move copies schedules to the job "digest", and then stores a mark. Deleting an old job and storing a schedule are two
+// writes, and a due time or a crash can come between them. So the old and the new job both exist for a while, and the
+// mark decides for each due time which of them does the work.
+//
+// First, deploy a release that also defines "digest". The handlers of the old and the new job begin with the call of
+// hasMoved that movingService.define shows. When a customer signs up, edits or pauses, this release changes the old job
+// until hasMoved(ctx, s, time.Now()) is true, and the group afterwards.
+//
+// Second, when no older replica is left, trigger a job with Retry that calls move. Pass oldJobs(ctx, s) if each
+// customer has a job, or s.Schedules(ctx, "summary", "") to rename the job "summary". Hold back customers' changes
+// until hasMoved is true, or the copy can miss them. After a crash, the old jobs stay in charge until the copy is
+// complete. After this step, do not roll back to a release without the check.
+//
+// Third, when hasMoved is true and the earlier executions of the old jobs have ended, delete the old jobs with
+// DeleteOptions.DropTriggers. Then deploy a release without them and without the check, and finally delete the mark.
+//
+// The history stays with the old jobs, so After, MaxRuns and PreviousSuccess start anew. A SkipRun and the end time of
+// a pause are not copied. If the whole old job is paused, move pauses each group.
 func move(ctx context.Context, s *chronos.Scheduler, old iter.Seq2[chronos.GroupSchedule[[]byte], error]) error {
 	if _, err := s.Get(ctx, "digest-moved"); !errors.Is(err, chronos.ErrNotFound) {
 		return err // a second copy would undo what customers have changed since

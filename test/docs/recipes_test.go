@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// firstDue says when each recipe in docs/recipes.md is due first from 2027 on, in its own time zone.
+// firstDue says when each recipe in docs/schedules.md is due first from 2027 on, in its own time zone.
 var firstDue = map[string]string{
 	`CRON_TZ=Europe/Berlin 0 9 * * MON-FRI`: "Fri 1 Jan 09:00",
 	`0 0 * * *`:                             "Fri 1 Jan 00:00",
@@ -60,7 +60,7 @@ var (
 )
 
 func TestRecipes(t *testing.T) {
-	rows := recipe.FindAllStringSubmatch(read(t, "docs/recipes.md"), -1)
+	rows := recipe.FindAllStringSubmatch(read(t, "docs/schedules.md"), -1)
 	if len(rows) != len(firstDue) {
 		t.Errorf("the page has %d recipes, and firstDue has %d", len(rows), len(firstDue))
 	}
@@ -83,10 +83,10 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
-// TestScheduleExpressions parses the expressions in docs/schedules.md: the lines of its text form,
+// TestScheduleExpressions parses the expressions in docs/schedules.md: indented lines,
 // and quoted text with at least five fields.
 func TestScheduleExpressions(t *testing.T) {
-	page := read(t, "docs/schedules.md")
+	page := strings.ReplaceAll(read(t, "docs/schedules.md"), `\|`, "|") // as a table escapes it
 	found := regexp.MustCompile("(?m)^    (.+)$|`([0-9*c][^`= ]*(?: [^` ]+){4,})`").FindAllStringSubmatch(page, -1)
 	if len(found) < 9 {
 		t.Errorf("only %d expressions were found", len(found))
