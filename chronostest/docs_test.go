@@ -16,7 +16,7 @@ import (
 	"github.com/chronos-go/chronos/chronostest"
 )
 
-// The tests of docs/testing-your-jobs.md; the examples are there, too.
+// The tests of docs/testing.md; the examples are there, too.
 
 func shopJobs(s *chronos.Scheduler) {
 	s.Func("nightly", chronos.Cron("CRON_TZ=Europe/Berlin 30 2 * * *"), sendReport)
@@ -131,7 +131,7 @@ func TestSignUpEnqueuesAMail(t *testing.T) {
 
 // Every snippet of the page is in a test of this package, and so compiles.
 func TestDocs(t *testing.T) {
-	page, err := os.ReadFile("../docs/testing-your-jobs.md")
+	page, err := os.ReadFile("../docs/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
