@@ -63,9 +63,9 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 // If the receiver closes a connection that was used before, without an answer, the attempt sends its
 // request a second time, unless the job is AtMostOnce. It never sends a third.
 //
-// A response of 2xx is success. After 408, 425, 429, 5xx and network errors, Chronos retries as
-// Job.Retry says, and respects Retry-After. Other responses fail without a retry. Link-local
-// and cloud metadata addresses are never called. Options.BlockPrivate also blocks private ones.
+// A response of 2xx is success. After 408, 425, 429, 5xx and network errors, Chronos retries as Job.Retry says, as it
+// does after any failure with Retry-After, which it respects for up to 24 hours. Other responses fail without a retry.
+// Link-local and cloud metadata addresses are never called. Options.BlockPrivate also blocks private ones.
 type Webhook struct {
 	// URL is absolute, with http or https. It is visible in reads, and without its query in spans.
 	// Errors and logs show only its scheme and host.
@@ -88,7 +88,7 @@ type Webhook struct {
 	// A Put either keeps all stored secrets or contains all of them in full. To keep them, give
 	// SecretKept for each in order; new ones may stand next to them.
 	Secrets         []Secret
-	SuccessCodes    []int  // default: 2xx
+	SuccessCodes    []int  // the status codes that mean success, in place of the default, 2xx
 	RetryCodes      []int  // status codes to retry in addition to 408, 425, 429 and 5xx
 	MaxResponse     int    // bytes of the response kept as output; default and maximum Options.MaxOutput
 	FollowRedirects int    // default 0: a redirect is a failure. At most 10

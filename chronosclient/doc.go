@@ -10,7 +10,22 @@
 // context a deadline. The call takes effect only once, however often it sends its request. A call that fails has changed
 // nothing, unless its error matches [ErrUncertain].
 //
-// The page about [the client] says which permissions each call needs, and what the client's idempotency keys cost.
+// The comment of each method names the actions that the workers' Authorize function must allow. The client logs
+// nothing, and keeps credentials out of its errors. The manual introduces [the client].
+//
+// # Repeated requests
+//
+// The client repeats a request after a network error, and after the statuses 408, 429 and 5xx, except 501 and the
+// scheduler's own internal errors. The pauses grow from 50 ms to 2 s, or follow Retry-After for up to 80 s.
+//
+// It also repeats a request that has had no answer for 10 s, and then doubles that limit, up to 80 s. It stops using
+// the silent connection and all idle ones, also with your own HTTPClient. To leave an HTTP/2 connection, it sends
+// "OPTIONS *", which your proxy may log.
+//
+// Each write has an ID by which the nodes recognize a repeat. After they have forgotten the ID, a trigger is still
+// protected by its key, and Put and Delete by the job's version. If a doubt remains, as for a trigger that has had no
+// answer for 14 minutes, the error matches [ErrConflict] and [ErrUncertain]. Such a late repeat can erase again, set or
+// remove a schedule again, or create a job or an item that was removed meanwhile.
 //
 // [the client]: https://github.com/chronos-go/chronos/blob/main/docs/client.md
 package chronosclient
