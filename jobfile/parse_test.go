@@ -155,9 +155,9 @@ func TestParseAllProblems(t *testing.T) {
 	}
 }
 
-// TestParsePage parses the file that docs/deployments.md shows.
+// TestParsePage parses the file that docs/deploying.md shows.
 func TestParsePage(t *testing.T) {
-	page, err := os.ReadFile("../docs/deployments.md")
+	page, err := os.ReadFile("../docs/deploying.md")
 	if err != nil {
 		t.Fatal(err)
 	}
