@@ -20,15 +20,16 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Cluster makes a scheduler one of several that share one log. Each due time runs once in the
-// whole cluster, on a node that is running and has the handler. When a node dies, its attempts
-// are retried or closed. Options.Node names this node.
+// Cluster makes several processes act as one scheduler. Each due time runs once in the whole cluster, on a node
+// that is running and has the handler. When a node dies, its attempts are repeated or recorded as lost, as each
+// job's [Delivery] says. Options.Node names this node.
 //
 // Three nodes continue when one of them is lost, five when two are. Any node accepts writes,
 // and has applied a write when the call returns.
 //
-// The directory of a single process becomes the first member when it is opened with a Cluster, with all
-// its jobs, history and queued work. New refuses that with ErrConflict if another node has state.
+// The directory of a single process becomes the first member when it is opened with a Cluster, with all its jobs,
+// history and queued work. New refuses that with ErrConflict if it finds another node with state within 5 seconds.
+// If the process is killed during this change, start it again.
 type Cluster struct {
 	// ID names the cluster. Required, at most 128 bytes. A cluster also gets a random identity when it
 	// forms, so two with the same ID do not mix either.
@@ -43,17 +44,16 @@ type Cluster struct {
 	// Default: the node's address in Peers. With Discover, an address at which another node has reached it,
 	// and loopback only if there is no other.
 	Advertise string
-	// Secrets keep out everyone who has none of them, and encrypt all connections (mutual TLS 1.3). Each
-	// is 32 random bytes in base64, as "openssl rand -base64 32" prints them. Never use a password: it
-	// can be guessed offline.
+	// Secrets authenticate the nodes to each other, and encrypt all connections (mutual TLS 1.3). Each is 32 random
+	// bytes in base64, as "openssl rand -base64 32" prints them. Never use a password: it can be guessed offline.
 	//
 	// A node presents the first secret, and accepts all. To replace one without downtime, roll out
 	// {old, new}, then {new, old}, then {new}.
 	Secrets []Secret
-	// Discover returns the addresses of the nodes; see DNS. Set either Discover or Peers. Each address must
-	// lead to one node, not to a load balancer. Answers may be late, partial, stale or empty, but the nodes
-	// of a new cluster must be in them before they are ready. A node calls Discover every two seconds, and
-	// more often while it has no leader. It must return when its context ends.
+	// Discover returns the addresses of the nodes; see [DNS]. Set either Discover or Peers. Each address must lead to
+	// one node, not to a load balancer. Answers may be late, partial, stale or empty, but the nodes of a new cluster
+	// must be in them before they are ready. A node calls Discover every two seconds, and more often while it has no
+	// leader. It must return when its context ends.
 	//
 	// A node that finds a cluster joins it. Options.Node defaults to the name in the directory, and for a
 	// new one to the host name.
@@ -62,9 +62,9 @@ type Cluster struct {
 	// matters only when a cluster forms: more than half of that many empty nodes must agree, and at least
 	// three, or all if there are fewer. Later you can run any number.
 	Replicas int
-	// Voters is how many members vote: 1, 3, 5, 7 or 9. The others run jobs, and stand by. The leader
-	// gives a stable one the vote of a member that stops or falls silent. Give all members the same
-	// value. Default 3; but with Peers and without Ephemeral, every node votes unless it is a Worker.
+	// Voters is how many members vote: 1, 3, 5, 7 or 9. The other members also run jobs, and one of them gets the vote
+	// of a member that stops or falls silent. Give all members the same value. Default 3; but with Peers and without
+	// Ephemeral, every node votes unless it is a Worker.
 	Voters int
 	// Zone names what may fail together with this node, such as its availability zone or its machine, in at most
 	// 128 bytes. The leader spreads the votes so that the loss of one zone leaves a majority. For that, you need
@@ -79,9 +79,9 @@ type Cluster struct {
 	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
 	// backup has its state. Close returns an error if that backup has failed.
 	//
-	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new
-	// node then writes a backup, and stops with ErrStopped. Its next start restores that backup
-	// (docs/deployments.md#one-replica-without-a-volume).
+	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new node
+	// then writes a backup, and stops with ErrStopped. Its next start restores that backup, which may lack the old
+	// process's last writes (docs/deployments.md#one-replica-without-a-volume).
 	Ephemeral bool
 	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
 	//
@@ -89,29 +89,30 @@ type Cluster struct {
 	// requires certificates of the cluster's own authority (tls.RequireAndVerifyClientCert), or a
 	// network that nobody else can reach.
 	Listener net.Listener
-	// Dial connects to another node's address. The default is plain TCP, to which Secrets add TLS. With a
-	// TLS listener, use the DialContext of a tls.Dialer that presents this node's certificate (see
-	// docs/cluster.md).
+	// Dial connects to another node's address. The default is plain TCP, to which Secrets add TLS. With a TLS
+	// listener, use the DialContext of a tls.Dialer that presents this node's certificate (see the example).
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Peers lists the members of a new cluster, including this node, with the same list on
 	// every node, in place of Discover. The cluster starts when all of them are up.
 	//
-	// A node that already has state takes only the addresses from the list, so they may change
-	// at every start. A node that is not yet a member joins the existing cluster. It also uses
-	// only the addresses, and its own must be among them. It gets a vote when it has caught up,
-	// unless it is a Worker.
+	// A node that already has state takes only the addresses from the list, so they may change at every start. A node
+	// that is not yet a member joins the existing cluster. It also uses only the addresses, and its own must be among
+	// them. It gets a vote when it has caught up, unless it is a Worker. You can change from Peers to Discover one
+	// node at a time.
 	Peers []Peer
-	// Worker makes this node one that never votes. It runs jobs and holds a replica, so that
-	// many processes can share the work of a few voters. It joins a cluster that other nodes
-	// have formed.
+	// Worker keeps this node from ever voting. It runs jobs and holds a replica, so that many processes can share the
+	// work of a few voters. It joins a cluster that other nodes have formed.
 	Worker bool
 	// Heartbeat is how long a node waits for its leader before it calls an election. A leader
 	// that dies is replaced within about twice this time. Default 300 ms, for a local network;
 	// from 100 ms to 10 s.
 	Heartbeat time.Duration
-	// Lease is how long a node without contact keeps its attempts. It cancels them itself
-	// shortly before that. Default 5 s, or ten times Heartbeat if that is longer; from ten
-	// times Heartbeat to 10 minutes. Only the default grows while nodes wait long for a processor.
+	// Lease is how long a node without contact keeps its attempts. It cancels them itself shortly before that. Default
+	// 5 s, or ten times Heartbeat if that is longer; from ten times Heartbeat to 10 minutes.
+	//
+	// The default lease grows, up to 25 s, while nodes wait long for a processor. A starving node keeps its attempts
+	// for up to 17 s while it commits the longer lease, and other nodes may get the same attempts meanwhile. A Lease
+	// that you set never grows, which rules out that overlap. Give all members the same value.
 	Lease time.Duration
 	// RemoveDeadAfter makes the leader remove a member, also a Worker, that it has not heard
 	// from for this long. The time starts at the earliest when the leader is elected. Default:
@@ -125,14 +126,14 @@ type Cluster struct {
 	// after Lease. It applies if the node's process has died and its machine still answers:
 	// the machine then refuses connections to the node's port. Give all members the same value.
 	//
-	// With it you state two things. If one is not true, a job may run twice at the same time.
-	//   - The address of each node in Peers is the process's own socket. There is no proxy, load
+	// Set it only if both of these conditions hold, or a job may run twice at the same time:
+	//   - The address of each node is the process's own socket. There is no proxy, load
 	//     balancer, service mesh, virtual IP or Kubernetes Service in between, and no firewall that
 	//     rejects instead of dropping. Your program does not close Listener itself.
 	//   - Nothing that a handler has started goes on when the process is killed, such as a shell
 	//     command.
 	//
-	// See docs/cluster.md for networks in which to use it. Default: only Lease decides.
+	// On Windows, refusals take too long to count. Default: only Lease decides.
 	FastTakeover bool
 	// JoinTimeout is how long New waits for its peers, for a leader, and for another process
 	// that has the directory open. The time in which the node receives or loads the state does not count. The
@@ -143,7 +144,7 @@ type Cluster struct {
 	JoinTimeout time.Duration
 }
 
-// Peer is a node, by its name (its Options.Node) and its address.
+// Peer is the name (Options.Node) and the address of a node in Cluster.Peers.
 type Peer struct{ Node, Addr string }
 
 const (
@@ -255,20 +256,20 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 	return out
 }
 
-// RemoveMember permanently removes a node from the cluster, whether it is up or not. You may
-// call it on any node. When the removed node's lease has expired, its attempts are retried or
-// closed, as each job's Delivery says.
+// RemoveMember permanently removes a node from the cluster, whether it is up or not. You may call it on any node.
+// When the removed node's lease has expired, its attempts are repeated or recorded as lost, as each job's Delivery
+// says.
 //
 // The removed node keeps its directory, and New refuses that directory from then on (ErrConflict). The node can
 // join again with an empty directory.
 //
-// An Ephemeral node stops, too, or fails to start once. Its next start moves its files to quarantine, and joins as a
-// new node. If that node or the leader runs an older release, it may rejoin with its state. If the leader has already
-// removed the node for its silence, the call has the same effect, but returns ErrNotFound.
+// An Ephemeral node stops, too, or fails to start once. Its next start moves its files to quarantine, and joins as
+// a new node. If the leader has already removed the node for its silence, the call has the same effect, but returns
+// ErrNotFound.
 //
-// RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
-// the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names
-// the actor (WithActor).
+// RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If the majority
+// is lost already, it returns ErrNoLeader after 5 seconds: see [Scheduler.Recover]. The log names the actor
+// (WithActor).
 func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if err := s.begin(ctx); err != nil {
 		return err
@@ -457,18 +458,18 @@ type Recovery struct {
 }
 
 // Recover continues a cluster that has lost its majority, from the nodes that are still running. Call it on any of
-// them, twice: first without a confirmation, to see the plan, and then with that of the plan. No node has to be
-// restarted. Run goes on, and nodes that wait in New join.
+// them, twice: first without a confirmation, to see the plan, and then with the plan's Confirmation. No node has to
+// be restarted. Run goes on, and nodes that wait in New join.
 //
 // Make sure first that the lost nodes are gone. If they are only cut off, they go on as a second cluster that runs
 // the same jobs. Writes that no survivor has received are lost, and so due times can run again, even with AtMostOnce.
 // See docs/cluster.md#recover-from-a-lost-majority.
 //
-// Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is not
-// that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this node has
-// caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with the same
-// confirmation, also after ErrUncertain, and on several nodes at once. The log names the actor (WithActor), and from
-// feature level 7 on, so does NotableChanges.
+// Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is
+// not that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this
+// node has caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with
+// the same confirmation, also after ErrUncertain, and on several nodes at once. The log and
+// [Scheduler.NotableChanges] name the actor ([WithActor]).
 //
 // From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
 func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, error) {

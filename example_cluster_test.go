@@ -19,7 +19,12 @@ import (
 	"github.com/chronos-go/chronos/backup"
 )
 
-// Node a of three. It is not run here: the others are on machines of their own.
+// Node a of three, with certificates in place of Secrets. The example is not run, because it needs the other nodes.
+// For a trial, OpenSSL 3 makes an authority, and one certificate for all nodes:
+//
+//	openssl req -x509 -newkey ed25519 -nodes -subj /CN=authority -keyout ca.key -out ca.crt
+//	openssl req -x509 -CA ca.crt -CAkey ca.key -newkey ed25519 -nodes -subj /CN=node -keyout node.key -out node.crt \
+//	  -addext subjectAltName=DNS:chronos -addext extendedKeyUsage=serverAuth,clientAuth -addext basicConstraints=CA:FALSE
 func ExampleCluster() {
 	cert, err := tls.LoadX509KeyPair("node.crt", "node.key")
 	if err != nil {
