@@ -17,9 +17,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Backup writes the complete state to w: jobs with their versions, the ledger, pauses and
-// idempotency keys. You may call it on any node, while Run is running or not; it does not delay
-// other work. Restore reads the backup, and refuses an incomplete one.
+// Backup writes the complete state to w: jobs with their versions, the ledger, pauses and idempotency keys. You may
+// call it on any node, while Run is running or not; it does not delay other work. [Scheduler.Restore] reads the
+// backup, and refuses an incomplete one.
 //
 // The backup is the state at one moment. It includes everything that any node acknowledged before the call. For
 // that, Backup needs a leader: without one, it writes nothing and returns ErrNoLeader. To save the state of a
@@ -110,55 +110,59 @@ func (c contextWriter) Write(p []byte) (int, error) {
 // In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
 // before it has returned. Backups.Restore ensures this by itself.
 //
-// Nothing from the past runs; RestoreWith can change that. Due times between the backup and now are
-// recorded as missed, with ReasonRestore. Executions that were unfinished in the backup end as lost, with
+// No work from the past runs, unless you use [Scheduler.RestoreWith] and CarryOn. Due times between the backup and
+// now are recorded as missed, with ReasonRestore. Executions that were unfinished in the backup end as lost, with
 // ReasonRestore, whatever the job's Delivery: most of them probably continued after the backup was taken.
 //
 // Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
 // time has passed are recorded as missed, with ReasonRestore. An execution whose Sleep has not ended yet is
 // kept, too, unless it is for one node (Placement.EveryNode).
 //
-// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
-// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
-// execution. NodeStatus.Restored has the time of the backup.
+// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from now, and paused
+// jobs stay paused. A Trigger with a key from before the backup returns its first execution. NodeStatus.Restored
+// has the time of the backup.
+//
+// Locks are not restored. Fencing tokens continue at the number of microseconds since 1970, so they exceed all
+// earlier tokens unless this node's clock is behind that of an earlier restore. If the clock is even behind the
+// backup, they jump at least 2³² above the backup's tokens.
 //
 // Restore reads and checks the whole backup before it changes anything. If the backup is
 // incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
 // returns ErrConflict.
 //
-// After any other error, or if the process dies, the partly restored data is removed and you
-// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
-// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
-// are incomplete.
+// After any other error, or if the process dies, the partly restored data is removed and you may repeat Restore.
+// The exception is an error that matches [ErrUncertain]: then first check with [Scheduler.Jobs] whether the restore
+// has succeeded. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists are
+// incomplete.
 func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
 	return s.RestoreWith(ctx, r, RestoreOptions{})
 }
 
-// RestoreOptions say what becomes of the work in a backup. The zero value runs nothing from the past, as
-// Restore does.
+// RestoreOptions decide whether the unfinished work in a backup runs after a restore. The zero value runs nothing
+// from the past, as Restore does.
 type RestoreOptions struct {
 	// CarryOn treats the time since the backup as an outage. Queued executions and timed triggers run,
 	// attempts that were running are repeated as after a crash, and Job.Misfire decides about the due
 	// times in between. So work that finished after the backup can run again.
 	//
-	// Jobs with AtMostOnce are restored as without CarryOn, because all that was unfinished or has become
-	// due may have run. Nor do they follow (Job.Follow) an execution that may be a repetition.
-	// Executions that only one node may run (Placement.EveryNode) end, unless a member
-	// has that node's name.
+	// Jobs with AtMostOnce are restored as without CarryOn, because any of their unfinished or due work may have run
+	// already. For the same reason, a repeated execution does not start an AtMostOnce job that follows it
+	// (Job.Follow). Executions that only one node may run (Placement.EveryNode) end, unless a member has that node's
+	// name.
 	CarryOn bool
 	// Hold restores every job paused, as PauseOptions.HoldAll does, so that nothing of the backup starts
 	// before Resume or ResumeAll. Set it for a copy of production, or to look at a restore before it goes on.
 	//
-	// The pause has no end, also for a job that was paused until a time. Its note names the restore; a job
-	// that was paused in the backup keeps its own, with the former end. Edits and restarts do not end the pause.
-	// A job that the backup does not have is not paused when your program creates it.
+	// The pause has no end, also for a job that was paused until a time. The note of the pause names the restore. A
+	// job that was paused in the backup keeps its note, which also gives the former end of the pause. Edits and
+	// restarts do not end the pause. A job that the backup does not have is not paused when your program creates it.
 	//
 	// As in any pause, triggers wait, and due times are skipped. With CarryOn, that includes the due times
 	// since the backup. Backfill runs them.
 	Hold bool
 }
 
-// RestoreWith is Restore with options.
+// RestoreWith is [Scheduler.Restore] with options.
 func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options RestoreOptions) error {
 	if _, err := s.beginCall(ctx); err != nil {
 		return err
@@ -166,11 +170,11 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 	return s.restorer.From(ctx, r, restore.Options(options))
 }
 
-// Restored describes the restore that has led to the state of a scheduler, by Backups.Restore or by a call. All
-// nodes have the same one, also after restarts, until the next restore.
+// Restored describes a scheduler's most recent restore, whether by Backups.Restore or by a call. All nodes report
+// the same value, also after restarts.
 type Restored struct {
-	// Backup is the time of the backup. It has all that was acknowledged before then, by the clock of the node
-	// that wrote it.
+	// Backup is the time of the backup. The backup has every write that was acknowledged before then, by the clock of
+	// the node that wrote it.
 	Backup time.Time
 	// At is the time of the restore.
 	At time.Time
@@ -221,7 +225,8 @@ func changeFromRestore(r *store.Restored) JobChange {
 	return JobChange{At: timeFrom(r.At), Kind: EventRestored, Note: note}
 }
 
-// Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
+// Backups configures automatic backups, and the restore at a start with an empty directory. In a cluster, give all
+// nodes the same settings.
 //
 // The leader writes a backup after each Interval in which something has changed, whether Run is running or not.
 // The last node that stops writes one when its drain begins, and a last one in Close. These nodes also write a
@@ -238,20 +243,21 @@ func changeFromRestore(r *store.Restored) JobChange {
 // other scheduler runs. With Restore or Cluster.Ephemeral, it is not ready until that backup is gone.
 // docs/backups.md says what can be lost, and what can run twice.
 type Backups struct {
-	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
-	// and outputs; the module backup/agestore encrypts them.
+	// Store keeps the backups, for example in a [backup.Dir]. Required. They contain webhook secrets, payloads and
+	// outputs; the module backup/agestore encrypts them.
 	Store backup.Store
-	// Interval is the time between two backups, and so about how much a lost machine costs. Default
+	// Interval is the time between two backups, and so about the longest period whose changes a restore loses. Default
 	// 5 minutes, at least a second.
 	Interval time.Duration
-	// Keep is how many backups stay. Default 24. For an hour after a start or a new leader there can be
-	// more, because the earlier writer may still be alive.
+	// Keep is how many of the newest backups are kept. Default 24. For an hour after a start or a new leader there can
+	// be more, because the earlier writer may still be alive.
 	Keep int
 	// KeepDays keeps the last backup of each day (UTC) for this many days, and the last backup of each hour for
 	// one day. RestoreBefore can then undo older mistakes. Default 0: only Keep applies. 7 is a good choice.
 	KeepDays int
-	// CloseTimeout is how long the last backup may take, with its check. Give the process that long after its drain.
-	// Default: what a stop of ten seconds leaves, which is 7 s without a drain, and 1.4 s after one of 7 s.
+	// CloseTimeout is how long the last backup may take, including its verification. The default fits the shutdown
+	// into ten seconds: 7 s if no handler was running, and 1.4 s after a drain of 7 s. If you set it, give the process
+	// that much more time to stop.
 	//
 	// If the last backup fails, no other node goes on, and Restore or Cluster.Ephemeral is set, Close returns an error.
 	CloseTimeout time.Duration
@@ -260,9 +266,15 @@ type Backups struct {
 	// run, set CarryOn. Default nil: a new scheduler starts empty.
 	//
 	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
-	// seconds. If a start is interrupted sooner, the next start waits only for the rest. After
-	// Options.LockTimeout, New returns ErrLocked. A slow store lengthens both times
-	// (docs/backups.md#many-old-files).
+	// seconds. If a start is interrupted sooner, the next start waits only for the rest. After Options.LockTimeout,
+	// New returns ErrLocked. A lock that is half an hour old is ignored, so the clocks of both schedulers must agree
+	// within 20 minutes. With a LockTimeout below 25 seconds, New goes by the age of the lock, and the clocks must
+	// agree within 3 seconds.
+	//
+	// A store with many old files lengthens the wait, because New lists the store twice, and about ten times after a
+	// crash. A LockTimeout of 25 seconds or more grows to allow for that, but a deadline of [NewContext] does not. If
+	// the first listing takes over a third of the time until that deadline, New warns and skips the second, so two
+	// schedulers that start together can both restore. After a crash, New fails unless it has time for two listings.
 	//
 	// New fails if the store keeps failing for 20 seconds, or if one listing takes ten minutes. It passes over a
 	// damaged backup with an error in the log, and fails with ErrCorrupt if all are damaged. Only a store without
@@ -272,15 +284,15 @@ type Backups struct {
 	// mistyped prefix. Set it, with Restore, once the first backup is there.
 	Required bool
 	// RestoreBefore makes Restore take the newest backup from before this time; New fails with ErrNotFound if there is
-	// none. The newer ones are set aside: later starts pass them over, and they stay for KeepDays, at least one day.
-	// Stop all nodes first, and start them with empty directories.
+	// none. Newer backups are set aside: later starts ignore them, and they stay for KeepDays, at least one day. Stop
+	// all nodes first, and start them with empty directories.
 	//
-	// The scheduler goes back only once: later starts with the same value restore the newest backup, and log a
-	// warning. A scheduler that has state ignores the value, and uses it up with its next backup, or after an hour.
-	// With ReadOnly, it applies at every start, and sets nothing aside.
+	// Each value rolls back only once: later starts with the same value restore the newest backup, and log a warning.
+	// A scheduler that has state ignores the value, which then expires with the next backup or after an hour. With
+	// ReadOnly, the value applies at every start, and sets nothing aside.
 	RestoreBefore time.Time
-	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and
-	// RestoreOptions.Hold, for a copy of production.
+	// ReadOnly makes the scheduler restore from the store without writing to it, and without waiting for its writer.
+	// Set it, with Restore and RestoreOptions.Hold, for a copy of production.
 	ReadOnly bool
 }
 
@@ -323,7 +335,8 @@ func (b Backups) withDefaults() (Backups, error) {
 }
 
 // BackupStatus is what a node knows of the automatic backups. Each node compares the store with its state once a
-// minute, or once an Interval if that is shorter. It notices a backup of another writer within ten seconds.
+// minute, or once an Interval if that is shorter. It notices a backup of another writer within ten seconds, or
+// within five minutes if the scheduler is idle.
 type BackupStatus struct {
 	// Newest is the time of this scheduler's newest backup, and Name its name in the store. They are zero
 	// if none is known. An old backup is up to date if nothing has changed since.

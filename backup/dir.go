@@ -18,8 +18,8 @@ import (
 // outlives the machine, such as a network volume. In a cluster, all nodes must see the same directory.
 //
 // The directory must exist; Dir does not create it. Name a subdirectory of the volume, such as
-// /mnt/backups/chronos, and create it once, by hand. It is missing while the volume is not mounted, which
-// is an error. The mount point itself exists then, too, and would pass for a store without backups.
+// /mnt/backups/chronos, and create it once, by hand. If the volume is not mounted, the missing subdirectory then
+// causes an error, whereas the empty mount point would look like a store without backups.
 func Dir(path string) Store { return dir(path) }
 
 type dir string

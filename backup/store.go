@@ -1,5 +1,5 @@
-// Package backup has the places to which a scheduler writes its automatic backups (chronos.Options.Backups):
-// the interface [Store], and [Dir] for a directory.
+// Package backup defines where a scheduler stores its automatic backups (chronos.Options.Backups): the interface
+// [Store], and [Dir] for a directory.
 //
 // Object storage and encryption are modules of their own, so that other programs do not carry their
 // dependencies: github.com/chronos-go/chronos/backup/s3store and …/backup/agestore.
@@ -11,8 +11,8 @@ import (
 	"io"
 )
 
-// Store keeps files under names. The scheduler chooses the names, which consist of at most 200 ASCII letters,
-// digits, hyphens and dots. It never uses a name twice, and leaves files with other names alone.
+// Store keeps a scheduler's backups as named files. The scheduler chooses the names, which consist of at most 200
+// ASCII letters, digits, hyphens and dots. It never uses a name twice, and leaves files with other names alone.
 //
 // The names of backups end in ".backup". The scheduler's other files are empty, and it never opens them. Most are lock
 // files, of which it writes one about every ten seconds. List must show a file as soon as Put has returned, or two
@@ -31,7 +31,8 @@ type Store interface {
 	// List returns the names of all files, in any order. A store that is missing or cannot be reached must
 	// return an error: an empty list lets a new scheduler start without jobs.
 	List(ctx context.Context) ([]string, error)
-	// Delete removes a file. A missing file is not an error. If Delete always fails, backups still work, and old files stay.
+	// Delete removes a file. A missing file is not an error. If Delete always fails, backups still work, but old files
+	// pile up and slow down each restore.
 	Delete(ctx context.Context, name string) error
 }
 

@@ -21,3 +21,24 @@ func ExampleNew() {
 	fmt.Println(options.Backups.Store != nil)
 	// Output: true
 }
+
+// A scheduler whose backups are in Amazon S3. The credentials come from the environment, or from the role of the pod
+// or machine. The example is not run, because it needs a bucket.
+func Example() {
+	open := func() (*chronos.Scheduler, error) {
+		bucket, err := s3store.New(s3store.Config{Bucket: "backups", Prefix: "orders/production", Region: "eu-central-1"})
+		if err != nil {
+			return nil, err
+		}
+		return chronos.New(chronos.Options{Dir: "data", Backups: &chronos.Backups{
+			Store:    bucket,
+			Restore:  &chronos.RestoreOptions{CarryOn: true}, // queued work runs after a restore
+			KeepDays: 7,
+		}})
+	}
+	s, err := open()
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+}
