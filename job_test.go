@@ -168,14 +168,14 @@ func fieldNames(of reflect.Type, path string) (out []string) {
 	return out
 }
 
-// TestLevelsInDocs: docs/compatibility.md names each field at the feature level that it needs.
+// TestLevelsInDocs: docs/upgrading.md names each field at the feature level that it needs.
 func TestLevelsInDocs(t *testing.T) {
-	page, err := os.ReadFile("docs/compatibility.md")
+	page, err := os.ReadFile("docs/upgrading.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !regexp.MustCompile(fmt.Sprintf(`(?m)^\| %d \|`, raftfsm.Level)).Match(page) {
-		t.Errorf("docs/compatibility.md does not say what needs feature level %d", raftfsm.Level)
+		t.Errorf("docs/upgrading.md does not say what needs feature level %d", raftfsm.Level)
 	}
 	for name, f := range jobFields {
 		if f.level <= raftfsm.LevelFirst {
@@ -184,7 +184,7 @@ func TestLevelsInDocs(t *testing.T) {
 		group, _, _ := strings.Cut(name, ".")
 		row := regexp.MustCompile(fmt.Sprintf("(?m)^\\| %d \\|.*`(%s|%s)`", f.level, regexp.QuoteMeta(name), group))
 		if !row.Match(page) {
-			t.Errorf("docs/compatibility.md does not say that Job.%s needs feature level %d", name, f.level)
+			t.Errorf("docs/upgrading.md does not say that Job.%s needs feature level %d", name, f.level)
 		}
 	}
 }

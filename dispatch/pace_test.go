@@ -192,7 +192,7 @@ func TestOtherLoadDelaysNobodyForLong(t *testing.T) {
 			}
 			n.assign("mail", 0, 500)
 			soon := time.Second
-			if n.pacer.estimates { // each step of the window waits for an estimate; docs/compatibility.md has this figure
+			if n.pacer.estimates { // each step of the window waits for an estimate
 				soon += time.Duration(others) * time.Second / 2
 			}
 			if started, _ := n.after(soon); started != 1_000 {
