@@ -23,6 +23,24 @@
 //	level.json     how long all members have known a newer feature level
 //	member-since   tells this member from an earlier one with its name
 //	recovery.json  the recovery from a lost majority to which this node has agreed
+//	purged         when erased data last left the files
+//	grown          marks a single process that has become a member
+//	gave-way       marks a single replica whose next start moves its files to quarantine/
+//	diverged       marks a state that differs from the majority's, until it is rebuilt
+//	formation.json this node's promises, until its cluster has formed
+//
+// # Leaders and members
+//
+// The node, and not Raft, decides when a leader or a majority is lost (leader_watch.go). A leader can
+// therefore outlast its majority, so it checks the voters' last answers before it renews a lease or
+// confirms a read. A leader or candidate steps down before its Raft sees a heartbeat of a later term,
+// which could otherwise give that term two leaders (raft_instance.go).
+//
+// A leader hands over if its disk hangs, if a majority cannot connect to it, if its clock goes wrong, or
+// if it lacks a time zone that another voter has. A new leader goes by the clock that most voters agree with.
+//
+// The cluster remembers the last 100 removed names. An old ephemeral process can still get back in
+// while a newer node with its name is removed for silence.
 //
 // # Guarantees
 //

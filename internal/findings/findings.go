@@ -4,6 +4,13 @@
 // A look applies the rules to the facts of the node (node.go) and to one view of the state. It reads only lists that can
 // have a trouble, such as the paused jobs, and a bounded part of each (lists.go). verdict.go then leaves one finding for
 // each cause. All thresholds are in limits.go.
+//
+// The verdict comes after the caller's filter, so a cause in a hidden job conceals no effect in a visible job.
+// Rules compare times through hasLasted, which notes when its answer will change, so that the Watcher can sleep
+// until then.
+//
+// Give a new rule a row in internal/testutil/troubles. The tests of the call, the command, the dashboard and the
+// alerts play each row.
 package findings
 
 import (

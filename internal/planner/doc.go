@@ -20,4 +20,9 @@
 // A start that an outage has delayed by more than a second is a misfire, and the job's misfire policy
 // decides whether it runs late. One that only waited for its turn runs. However many due times an outage has
 // missed, they are recorded in steps of limited size. Between the steps, other jobs are planned.
+//
+// # Schedules of groups
+//
+// While a job has many unfinished runs of its groups, passes are short. Otherwise the planner would outrun the
+// results, and each run would have to go through a queue.
 package planner

@@ -5,4 +5,8 @@
 // A second campaign runs the shop with large payloads in 256 MiB of memory, and fills its volumes of 1 GiB.
 //
 // The campaigns need the build tag "week"; "make week" and "make guest" run them. Without the tag, the tests check the judge and its tools.
+//
+// They need the program prometheus, and "make week" also needs PostgreSQL. WEEKFLAGS='-keep DIR' keeps the logs.
+// The shop's later releases are edits of its source (releases_test.go), so a change of the shop can need a change
+// there.
 package week

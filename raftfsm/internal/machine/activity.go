@@ -8,7 +8,8 @@ import (
 )
 
 // An entry notes what its executions do, and adds that to the minute and the hour of each kind at its end. So it
-// writes two records for a kind, however many executions it has.
+// writes two records for a kind, however many executions it has. The store cannot derive these counts, because
+// retention removes the executions.
 
 // observation is one thing that an execution has done.
 type observation struct {

@@ -5,6 +5,24 @@
 // Start reading at entry.apply, which has one method for each command. wait.go has the states of an execution,
 // budget.go the limits of an entry, and levels.go the differences between feature levels. CONTRIBUTING.md explains
 // the terms. exec is the key of an execution in the ledger of its job, and x is its record.
+//
+// # Schedules of groups
+//
+// A group's run joins its group like an item, under the job's Overlap. It is committed at its due time and not
+// ahead, so no edit or pause has to take it back. The key of the run has a number in place of the group's name,
+// because keys reach logs and outlast an erasure. All runs share the record of the payload, so a removed schedule
+// keeps its records until its started runs have ended.
+//
+// A pause cannot visit a million schedules. So their due times keep coming during a pause and after MaxRuns, and
+// the planner passes over them. A resume records its time, so that a due time from the pause is skipped even if it
+// is planned later. The due times of a retired job stay in the index, and the job's return counts as the end of an
+// outage.
+//
+// # Erasure
+//
+// An erasure does not wait for handlers. A handler's commands name its execution, and the machine refuses them once
+// that execution is gone. A following job's copy of a result names its group, so an erasure finds the copy even
+// after retention has removed the item. No index leads to those copies, so each erasure reads all of them.
 package machine
 
 import (

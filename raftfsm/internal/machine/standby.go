@@ -13,8 +13,11 @@ import (
 // over the slot of the next attempt of its job that ends on its node: the capacity, the room under Job.Parallel and the
 // slot of the concurrency key. The node does that at once, and the state when it gets the result.
 //
-// Both go in the order of the tokens, and a job gives up no slot on a node while it has attempts on standby there. So
-// the node never runs more attempts than the state has counted, and needs to know none of the limits.
+// Both go in the order of the tokens, and a job gives up no slot on a node while it has attempts on standby there.
+// So the node never runs more attempts than the state has counted, and needs to know none of the limits.
+//
+// After a crash, the state cannot know which attempts have started since the node's last result. So jobs that must
+// account for each start get no standby.
 
 func isOnStandby(x *store.Execution) bool { return x.Standby > 0 }
 

@@ -30,6 +30,24 @@ import (
 // these counts. Each list has one function that enters it, and stopWaiting leaves all of them. In between, an
 // execution is inTransit, which is never stored: its caller has it enter the next state, or ends it. It stays
 // active or not, until activate or deactivate changes that.
+//
+// The drawing leaves out the ways back. An execution mainly returns:
+//
+//   - to waitsForTriggerTime, when its trigger is moved or replaced;
+//   - to the job's queue or the group's line, after an edit or a pause, or when an earlier item of its group comes back;
+//   - from onNode to the first active state, when a node gives its attempt back unstarted;
+//   - to waitsForReadyTime, when it is an early run and leaves its slot to others;
+//   - from waitsAtKey or waitsForNode to waitsForResume, when its turn comes during a pause;
+//   - from waitsForNode to waitsAtKey, when it has no slot, or others have used up its rate.
+//
+// A new state needs:
+//
+//   - a value of Wait in store/record.proto and store/record_types.go;
+//   - a function that enters it, and cases in stopWaiting, inActiveIndex and canMissDeadline;
+//   - its place in assignOrQueue, queueForTurn and obstacleTo;
+//   - rules for an edit (rewind_queued.go), a deletion (sweep.go) and a restore (store/backup_check.go);
+//   - a check of its list and its count in audit_test.go;
+//   - a name for users, in waitNames (execution.go in the root) and internal/ledger/missing.go.
 const (
 	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
 	waitsInBuffer       = store.Wait_WAIT_OVERLAP

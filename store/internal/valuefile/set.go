@@ -6,6 +6,12 @@
 //   - A value is synced before Badger gets its pointer.
 //   - A file is removed only when Badger's durable state has no pointer into it, and all readers of earlier states
 //     have left.
+//
+// Badger's own value log would save as much memory, but has three drawbacks. Its garbage collection depends on
+// compactions, and can free nothing although most values are dead. It writes through memory maps, so a full disk
+// ends the process. And its users have reported lost pointers after power cuts.
+//
+// Values are not compressed here, because the disk must have room for incompressible payloads anyway.
 package valuefile
 
 import (
