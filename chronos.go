@@ -71,8 +71,8 @@ type Options struct {
 	// its previous one, NotableChanges lists a deployment. At most 256 bytes. Default: the version or commit that
 	// go build has recorded, or else a checksum of the executable.
 	Release string
-	// Concurrency is how many attempts run at once on this node. Further due executions wait by
-	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
+	// Concurrency is how many attempts run at once on this node. Further due executions wait by priority and age. A
+	// higher value does not make a cluster prefer this node; see [Placement]. Default 10,000.
 	Concurrency int
 	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps.
 	// An attempt counts with twice its data plus 8 KiB, and not at all with up to 512 bytes. One job gets at
@@ -102,13 +102,13 @@ type Options struct {
 	// BlockPrivate makes the default client refuse private and loopback addresses, too. Set it
 	// if people who do not operate your program can write jobs.
 	BlockPrivate bool
-	// Around lists functions that are called, in order, before each attempt on this node
-	// begins. Each can return a function that is called when the attempt has ended. Use them
-	// for traces, metrics, and values that handlers need in their contexts. See Around.
+	// Around lists functions that are called, in order, before each attempt on this node begins. Each can return a
+	// function that is called when the attempt has ended. Use them for traces, metrics, and values that handlers need
+	// in their contexts. See [Around].
 	Around []Around
-	// OnFailure hears of each execution that fails for good (StageFailed): by an error, a panic or a
-	// timeout, because it is lost with its process, or because Retry.MaxElapsed passes while it waits.
-	// One node calls it for each failure, so set it on all. Calls may be concurrent, and should be quick.
+	// OnFailure is called for each execution that fails for good (StageFailed): by an error, a panic or a timeout,
+	// because it is lost with its process, or because Retry.MaxElapsed passes while it waits. One node calls it for
+	// each failure, so set it on all. Calls may be concurrent, and should be quick.
 	//
 	// x has its final Status and Reason, and no Payload. last.Err is never nil. A panic is logged.
 	// A crash can repeat or lose a call: see docs/handlers.md#the-last-attempt.
@@ -118,7 +118,7 @@ type Options struct {
 	Backups *Backups
 	// Probes, if it is set, answers readiness and liveness probes for this scheduler, from the call of New on.
 	Probes *Probes
-	// Logger receives problems and, at debug level, details. Default slog.Default().
+	// Logger receives the scheduler's log messages. Default slog.Default().
 	Logger *slog.Logger
 
 	hooks testhook.Hooks // zero outside tests, which set it through testhook.Of
@@ -210,7 +210,8 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// Scheduler is an open directory of jobs. Its methods are safe for concurrent use.
+// Scheduler stores jobs and runs them. [New] opens it, and [Scheduler.Run] starts the work. Its methods are safe
+// for concurrent use.
 type Scheduler struct {
 	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 
@@ -259,16 +260,17 @@ type Scheduler struct {
 	closeErr      error
 }
 
-// New opens a directory, or creates it. After a crash, every acknowledged write is still there.
-// Attempts that the crash interrupted are retried or closed, as their jobs' Delivery says.
+// New opens the scheduler in Options.Dir, and creates the directory if it is missing. After a crash, every
+// acknowledged write is still there. Attempts that the crash interrupted are repeated or recorded as lost, as their
+// jobs' Delivery says.
 //
 // No job starts before Run, because your program must register its handlers first. You may call
 // every other method at once.
 func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }
 
-// NewContext is New that can be interrupted while it waits for the directory or for other nodes. If ctx
-// ends first, it releases everything and returns an error that matches ctx.Err(). Once NewContext has
-// returned, ctx has no effect. Before it gives up, an ephemeral node without a leader writes a last backup (Backups).
+// NewContext is like [New], but ctx can interrupt the wait for the directory or for other nodes. If ctx ends first,
+// it releases everything and returns an error that matches ctx.Err(). Once NewContext has returned, ctx has no
+// effect. Before it gives up, an ephemeral node without a leader writes a last backup (Backups).
 func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 	options.Probes.watch(nil, nil)
 	s, err := open(ctx, options)
@@ -393,12 +395,20 @@ func (s *Scheduler) closed() bool { return s.commits.Closed() }
 // begin refuses a public call if the scheduler is closed or ctx has ended.
 func (s *Scheduler) begin(ctx context.Context) error { return s.commits.Begin(ctx) }
 
-// Run runs jobs until ctx ends. Then it starts no new attempts and lets the running ones finish
-// for Options.DrainTimeout. After that it ends their contexts and requeues what did not finish:
-// the next Run repeats it at once, and the attempt does not count.
+// Run runs jobs until ctx ends. Then it starts no new attempts and lets the running ones finish for
+// Options.DrainTimeout. After that it ends their contexts and requeues the unfinished executions: another node or
+// the next Run repeats them at once, and the attempt does not count.
 //
-// First it declares the jobs of Func and Define, if there are any. If those calls have mistakes,
-// it returns all of them at once.
+// An interrupted execution is not requeued if its job is [AtMostOnce], or if its handler panics or returns a
+// [Permanent] error. A handler that uses your program's own context can fail as soon as the signal arrives. So
+// during the drain, Run also requeues after context.Canceled, the gRPC status Canceled, a child process that a
+// signal has killed, and [ErrStopping].
+//
+// At its start, Run declares the jobs of [Scheduler.Func] and [Define], if there are any. If those calls have
+// mistakes, it returns all of them at once. Run removes a job that is not in the code once the last node that had
+// the job has left, has started with other code, or has been down for a minute. In a cluster, it waits ten minutes
+// for a replacement of that node if the job has state to lose, such as a pause, a count for MaxRuns, or schedules
+// of groups.
 //
 // Run returns nil after a clean stop. Otherwise it returns an error that names the handlers
 // that did not return, or the error that stopped the scheduler. It may be called again after it

@@ -37,20 +37,19 @@ func ownerOf(def *store.Definition) string {
 //		{ID: "invoices", Handler: "invoices", Schedule: chronos.Cron("0 6 * * *")},
 //	})
 //
-// The owner is the name of the program, or of a part of it. Keep it the same in all releases. A
-// job without an owner, because it was Put, becomes this owner's. A job of another owner is an
-// *OwnerError.
+// The owner is the name of the program, or of a part of it. Keep it the same in all releases. A job without an
+// owner, because it was Put, becomes this owner's. A job of another owner makes the call fail with an
+// [*OwnerError].
 //
-// A job that is no longer declared starts nothing new. Its running and waiting executions end
-// as usual, including retries. Then it is removed, and its history stays as Retention says.
-// Until then [JobState].Retiring is set, and Trigger and Backfill return ErrConflict. If the
-// job is declared again before it is removed, it continues. A paused job stays paused: what it
-// holds waits for Resume or Delete, and [NodeStatus].Trouble names the job meanwhile. It also names a job
-// whose groups have schedules. That stays with them, and they run again when it is declared again.
+// A job that is no longer declared starts nothing new. Its running and waiting executions end as usual, including
+// retries. Then it is removed, and its history stays as Retention says. Until then [JobState].Retiring is set, and
+// Trigger and Backfill return ErrConflict. If the job is declared again before it is removed, it continues.
 //
-// Declare checks all jobs first. If any is not valid, it changes nothing and returns a
-// *DeclareError that names them. An empty list is not valid unless DeclareOptions.AllowEmpty is
-// set.
+// A paused job with unfinished executions stays until you resume or delete it. A job whose groups have schedules
+// also stays, but those schedules do not run until the job is declared again. [NodeStatus].Trouble names such jobs.
+//
+// Declare checks all jobs first. If any is not valid, it changes nothing and returns a [*DeclareError] that names
+// them. An empty list is not valid unless DeclareOptions.AllowEmpty is set.
 //
 // Declare waits for a leader until ctx ends, so that a program may start during an election.
 // After any other error, some jobs may have been declared; call it again, as the next start
@@ -59,7 +58,7 @@ func (s *Scheduler) Declare(ctx context.Context, owner string, jobs []Job) (Decl
 	return s.DeclareWith(ctx, owner, jobs, DeclareOptions{})
 }
 
-// DeclareOptions are the options of DeclareWith. The zero value is that of Declare.
+// DeclareOptions are the options of [Scheduler.DeclareWith]. The zero value behaves like [Scheduler.Declare].
 type DeclareOptions struct {
 	// AllowEmpty lets an empty list remove all jobs that the owner has declared. Without it, an
 	// empty list is an error, because it may be a mistake.
@@ -76,8 +75,8 @@ type DeclareOptions struct {
 	// Adopt reports whether an existing job that has another owner, or none, becomes this
 	// owner's. Default: only a job without an owner does.
 	Adopt func(existing Job) bool
-	// Remove reports whether an existing job that the owner no longer declares is removed.
-	// Default: it is.
+	// Remove reports whether an existing job that the owner no longer declares is removed. Default: all such jobs are
+	// removed.
 	Remove func(existing Job) bool
 }
 
@@ -184,7 +183,7 @@ func (e *OwnerError) Error() string {
 // Is makes errors.Is(err, ErrConflict) true.
 func (e *OwnerError) Is(target error) bool { return target == ErrConflict }
 
-// DeclareWith is Declare with options.
+// DeclareWith is [Scheduler.Declare] with options.
 func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (Declared, error) {
 	if err := s.checkOwnerIsFree(owner); err != nil {
 		return Declared{}, err

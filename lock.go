@@ -14,9 +14,8 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// Lock is a named lock that holds in the whole cluster. Without a cluster, it holds in this
-// process. Use it for your program's own work, such as that of a leader; jobs do not need it
-// (see Overlap).
+// Lock is a named lock that only one caller in the whole cluster can hold at a time. It also works without a
+// cluster. Use it for your program's own work, such as electing a leader; jobs do not need it (see [Overlap]).
 //
 // The lock is lost when this node's lease expires. Its Context then ends before another node
 // can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
@@ -62,8 +61,8 @@ func (l *Lock) releaseCommand() *raftfsm.Command {
 	return &raftfsm.Command{Now: l.s.now().UnixNano(), Body: &raftfsm.Command_Release{Release: &raftfsm.Release{Name: l.name, Token: l.token}}}
 }
 
-// Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name
-// has at most 128 characters: letters, digits, '.', '_', '-' and '/'.
+// Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name has at most 128
+// characters: letters, digits, '.', '_', '-' and '/'. It begins with a letter or digit.
 func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 	for {
 		freed := s.locks.mayBeFree()

@@ -19,10 +19,10 @@ import (
 // definition creates no new version, so every node may put its jobs whenever it starts. With
 // Job.Version set, Put is a compare and swap.
 //
-// After Put has returned, no execution starts under the old definition. An edit that keeps the
-// schedule also keeps the next due time. If the job has missed due times, the new Misfire policy
-// decides whether they run. After a change of the schedule, that applies only to the missed due
-// times that both schedules have. After goes on counting from the end of the last execution, unless its delay changes.
+// After Put has returned, no execution starts under the old definition. An edit that keeps the schedule also keeps
+// the next due time. If the job has missed due times, the new Misfire policy decides whether they run. After a
+// change of the schedule, that applies only to the missed due times that both schedules have. An [After] schedule
+// goes on counting from the end of the last execution, unless its delay changes.
 //
 // If only the time zone of a schedule with fixed times changes, each local time still runs once. The job does
 // not repeat a time at which it has run in the old zone. Misfire decides about the times that have already
@@ -326,14 +326,14 @@ func (s *Scheduler) exhaustedJob(job Job) Job {
 	return out
 }
 
-// Delete removes the job. Its unfinished executions end as canceled: the contexts of running
-// handlers end, and their results are refused. Its history and versions stay readable as long
-// as Retention says. A job that is later put under the same ID is a new generation, which
-// nothing old affects.
+// Delete removes the job. Its unfinished executions end as canceled: the contexts of running handlers end, and
+// their results are refused. Its history and versions stay readable as long as Retention says. A job that is later
+// put under the same ID is a new job, which the old executions do not affect.
 //
-// While triggers with a time (TriggerRequest.At) have not started, even if that time has come, Delete
-// changes nothing and returns ErrTriggersWaiting with their number. So it does while groups have schedules
-// (Scheduler.Schedule). DeleteWith can drop them.
+// While triggers with a time (TriggerRequest.At) have not started, even if that time has come, Delete changes
+// nothing and returns ErrTriggersWaiting with their number. It returns the same error while groups have schedules
+// ([Scheduler.Schedule]). [Scheduler.DeleteWith] can drop both. Waiting items without a time do not prevent the
+// deletion, and are canceled.
 func (s *Scheduler) Delete(ctx context.Context, id string) error {
 	return s.delete(ctx, id, DeleteOptions{})
 }
@@ -352,7 +352,7 @@ type DeleteOptions struct {
 	Erase bool
 }
 
-// DeleteWith is Delete with options.
+// DeleteWith is [Scheduler.Delete] with options.
 func (s *Scheduler) DeleteWith(ctx context.Context, id string, o DeleteOptions) error {
 	if o.Version == MustNotExist {
 		return invalid("DeleteOptions.Version", "must be the Job.Version that a read gave")

@@ -1,7 +1,6 @@
-// Package cronschedule gives the due times of Chronos to other schedulers. A program that stays with
-// robfig/cron, River or gocron gets correct changes of the clock and the whole notation of
-// docs/schedules.md: business days, exceptions, "every other Tuesday". The package links neither
-// those schedulers nor the storage of Chronos.
+// Package cronschedule lets other schedulers use the cron parser of Chronos. A program that stays with robfig/cron,
+// River or gocron gets correct daylight saving and the whole notation of docs/schedules.md: business days,
+// exceptions, "every other Tuesday". The package links neither those schedulers nor the storage of Chronos.
 //
 // A [Schedule] is a cron.Schedule of robfig/cron and a river.PeriodicSchedule. [Gocron] is a
 // gocron.Cron. To replace the parser of robfig/cron, and leave all calls of AddFunc as they are:
@@ -12,7 +11,7 @@
 //
 //	c := cron.New(cron.WithParser(parser{}))
 //
-// A schedule that was combined in Go has a text, too: that of chronos.Schedule.MarshalText.
+// To use a schedule that you have built in Go, parse the result of chronos.Schedule.MarshalText.
 //
 // Some texts do not mean what they mean in robfig/cron: see docs/moving.md#your-schedules.
 package cronschedule
@@ -29,7 +28,7 @@ import (
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// Schedule has the due times of a text. Parse makes one. The zero Schedule is never due.
+// Schedule computes the due times of an expression that [Parse] has read. The zero Schedule is never due.
 type Schedule struct{ times *schedule.Schedule }
 
 // Parse reads a schedule: a cron expression, or the complete text form of a chronos.Schedule. The

@@ -70,8 +70,8 @@ func (n Note) String() string { return fmt.Sprintf("line %d: %s", n.Line, n.Text
 // BusyBox do not all run alike. It reads up to 100,000 lines with commands. Each job gets a copy
 // of the variables above it; all copies together may take 128 MiB.
 //
-// All problems are in one *Error, with their lines. A single line that cannot be read prevents
-// all jobs: without its job, Reconcile would remove that job.
+// All problems are in one *Error, with their lines. If any line cannot be read, no jobs are returned, because
+// [Reconcile] would remove the job of that line.
 //
 // The ID of a job is derived from the command and its user. It does not change with white
 // space, comments, the order, the schedule or variables, so Reconcile changes the existing job.

@@ -32,7 +32,8 @@ type Value struct {
 	Text         string  // of a String; of a Number and a Bool as JSON writes it; of a Null, empty if the file has only a gap
 	Items        []Value // of a List
 	Fields       []Field // of an Object, in the order of the file
-	// Respelled reports whether the file spells a Number or Bool otherwise than Text, such as 0x10. It cannot stand for a text then.
+	// Respelled reports whether the file spells a Number or Bool differently from Text, such as 0x10. Such a value is
+	// refused where a string is expected.
 	Respelled bool
 }
 
