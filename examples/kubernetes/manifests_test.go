@@ -96,7 +96,7 @@ func TestManifests(t *testing.T) {
 			"its directory is on the volume":                         filepath.Dir(flag.Lookup("dir").DefValue) == con.VolumeMounts[0].MountPath,
 			"the selectors select the pods":                          selects(svc.Selector) && selects(m.pdb.Spec.Selector.MatchLabels) && selects(m.network.Spec.PodSelector.MatchLabels),
 			"only nodes reach the cluster's port":                    nodesOnly.Ports[0].Port.StrVal == "cluster" && selects(nodesOnly.From[0].PodSelector.MatchLabels),
-			"a crowd of a million fits, with room outside the heap":  heap.Cmp(resource.MustParse("1Gi")) >= 0 && heap.Cmp(*memory) < 0,
+			"a small service fits, with room outside the heap":       heap.Cmp(resource.MustParse("256Mi")) >= 0 && heap.Cmp(*memory) < 0,
 			"no pod is evicted for memory that it has not asked for": con.Resources.Requests.Memory().Equal(*memory),
 			"no pod starts without a place for backups":              con.EnvFrom[0].SecretRef.Name == "chronos-backups" && con.EnvFrom[0].SecretRef.Optional == nil,
 			"the votes are spread over machines":                     env["CHRONOS_ZONE"].ValueFrom.FieldRef.FieldPath == "spec.nodeName",

@@ -47,7 +47,7 @@ spec:
               valueFrom: {secretKeyRef: {name: chronos, key: token}}
             - name: CHRONOS_ZONE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-            - {name: GOMEMLIMIT, value: 1536MiB} # Go does not know the limit of the container
+            - {name: GOMEMLIMIT, value: 384MiB} # Go does not know the limit of the container
           envFrom:
             - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
           ports:
@@ -61,9 +61,9 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 1
-          resources: # for a million jobs that are due together
-            requests: {cpu: 500m, memory: 2Gi}
-            limits: {memory: 2Gi}
+          resources: # for a small service; see docs/performance.md#sizing
+            requests: {cpu: 250m, memory: 512Mi}
+            limits: {memory: 512Mi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronos}
   volumeClaimTemplates:
@@ -72,4 +72,4 @@ spec:
       spec:
         accessModes: [ReadWriteOncePod] # a directory belongs to one process
         resources:
-          requests: {storage: 10Gi}
+          requests: {storage: 4Gi}
