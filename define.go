@@ -48,8 +48,9 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // live node has it in its code, with the definition of the newest such node (Options.Revision). A payload
 // that one node cannot decode goes to the others, and uses no attempt; it fails if none can.
 //
-// If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and
-// line of its call. There may be up to 5,000 calls. For a schedule for each customer, use [TypedJob.Schedule].
+// If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and line of
+// its call. There may be up to 5,000 calls. A new job does not exist before Run or its first trigger, so until
+// then, Get and Pause return [ErrNotFound]. For a schedule for each customer, use [TypedJob.Schedule].
 //
 // A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
 // NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and

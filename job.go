@@ -214,9 +214,12 @@ const (
 // Placement says on which nodes a job may run. A node must also have the job's handler, and
 // capacity.
 //
-// Among the nodes that qualify, an execution goes to the one with the fewest attempts, both
-// running and waiting for their due time. Among equals, it goes to the one whose name
-// (Options.Node) sorts first. So if all nodes are idle, one node runs everything.
+// Among the nodes that qualify, an execution goes to the one with the fewest attempts, both running and waiting for
+// their due time. Among equals, it goes to the one whose name (Options.Node) sorts first. So if all nodes are idle,
+// one node runs everything.
+//
+// A retry prefers a node on which its execution has not failed. If three attempts of a handler fail in a row on one
+// node, the leader prefers other nodes for that handler, for up to 30 s.
 type Placement struct {
 	// Labels selects the nodes whose Options.Labels have all of these values. If there is none,
 	// an execution waits (WaitingCapacity). At most 32.
@@ -225,9 +228,9 @@ type Placement struct {
 	// Each node has an execution of its own, which waits for that node only. The overlap policy
 	// looks only at the executions of that node.
 	//
-	// If no node qualifies at a due time, the ledger records it as missed, with ReasonNode. A
-	// Trigger or Backfill also runs on every node. EveryNode excludes Sticky, MaxRuns and a
-	// Schedule of After.
+	// If no node qualifies at a due time, the ledger records it as missed, with ReasonNode. A Trigger or Backfill also
+	// runs on every node; Trigger returns [ErrConflict] if no node qualifies. An execution ends if its node is
+	// removed. EveryNode excludes Sticky, MaxRuns and a Schedule of After.
 	EveryNode bool
 	// Sticky prefers the node that ran the job last, for handlers that keep caches or
 	// connections. If that node has no capacity, another one runs the job without delay.

@@ -37,8 +37,8 @@ func (k *Kit) toRedrive(job string) chronos.Execution {
 	return k.newestRun(job)
 }
 
-// AssertProgress fails the test unless the newest run of a job shows this progress. A node commits
-// the calls of chronos.Progress every few seconds, so let these pass first.
+// AssertProgress fails the test unless the newest run of a job shows this progress. A node commits the calls of
+// chronos.Progress every few seconds, so first advance the clock by a few seconds.
 func (k *Kit) AssertProgress(job string, done, total int64) {
 	k.tb.Helper()
 	if x := k.newestRun(job); x.Progress.Done != done || x.Progress.Total != total {

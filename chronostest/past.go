@@ -61,7 +61,7 @@ func (k *Kit) AssertNoFailures() {
 	}
 }
 
-// Changes returns who put, paused, resumed and deleted a job, oldest first.
+// Changes returns a job's audit log of puts, pauses, resumes and deletions, oldest first.
 func (k *Kit) Changes(job string) []chronos.JobChange {
 	k.tb.Helper()
 	changes := collect(k, "the changes of "+job, k.Scheduler().Changes(context.Background(), chronos.ChangeQuery{Job: job}))
@@ -109,7 +109,7 @@ func (k *Kit) EventsAfter(cursor string) (events []chronos.Event) {
 	return events
 }
 
-// Parents returns the ends that the newest run of a job follows (Job.Follow), oldest first.
+// Parents returns the ended executions that have started a job's newest execution (Job.Follow), oldest first.
 func (k *Kit) Parents(job string) []chronos.Parent {
 	k.tb.Helper()
 	return collect(k, "the parents of "+job, k.Scheduler().Parents(context.Background(), k.newestRun(job).ID))
