@@ -17,8 +17,8 @@ type Call struct {
 	Execution Execution
 	// Handler is the name of the handler; empty for a webhook.
 	Handler string
-	// Method and URL are those of a webhook's request. The URL has no query, because that may
-	// hold a secret. In place of a Webhook.SecretURL, it is the text of SecretKept.
+	// Method and URL describe a webhook's request. The URL has no query, because that may hold a secret. In place of a
+	// Webhook.SecretURL, it is the text of SecretKept.
 	Method, URL string
 	// Header is sent with a webhook's request; for a handler it is nil. A header that you set
 	// here replaces the job's own header of that name, but not those that Chronos sets. Headers
@@ -26,15 +26,15 @@ type Call struct {
 	Header http.Header
 }
 
-// Around wraps each attempt that begins on this node. It is called right before the handler or
-// webhook, in the same goroutine, so its time counts as part of the attempt. If the attempt
-// times out or is canceled meanwhile, the handler or webhook is not called.
+// Around is middleware that wraps each attempt on this node. It is called right before the handler or webhook, in the
+// same goroutine, so its time counts as part of the attempt. If the attempt times out or is canceled meanwhile, the
+// handler or webhook is not called.
 //
-// The returned context replaces the attempt's, and must be derived from it. The returned
-// function is called once, when the attempt has ended on this node. It receives what is
-// reported about the attempt, with StatusTerminated if the result would be refused, and with
-// Stuck if the handler has not returned. The report waits for the function, but at most for
-// Options.StuckAfter. To report failed executions, use Options.OnFailure: some fail outside of an attempt.
+// The returned context replaces the attempt's, and must be derived from it. The returned function is called once, when
+// the attempt has ended on this node. It receives what is reported about the attempt, with StatusTerminated if the
+// result would be refused, and with Stuck if the handler has not returned. The report waits for the function, but at
+// most for Options.StuckAfter. To report failed executions, use Options.OnFailure: an execution can also fail outside
+// an attempt.
 //
 // Both return values may be nil. A panic in either function is logged and does not affect the
 // attempt.

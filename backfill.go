@@ -17,7 +17,7 @@ import (
 
 // BackfillRequest has the range and the options of a Backfill.
 type BackfillRequest struct {
-	From, To time.Time // both inclusive
+	From, To time.Time // the range of due times, which must be in the past; both inclusive
 	// Overlap is the overlap policy for these executions. Default OverlapBufferAll, which runs
 	// them one after the other.
 	Overlap Overlap
@@ -25,8 +25,8 @@ type BackfillRequest struct {
 	// backfilled once. At most 256 bytes.
 	Key  string
 	Note string
-	// DryRun creates nothing. Backfill returns for how many due times it would create executions,
-	// and StartBackfill also returns these due times.
+	// DryRun makes the call create nothing. Backfill then returns the number of due times that it would run, and
+	// StartBackfill also returns these due times.
 	DryRun bool
 }
 
@@ -53,8 +53,8 @@ const (
 // schedule has in the range, at most 1,000, or 100,000 with OverlapQueue. It returns how many
 // executions it created.
 //
-// The executions keep their due times and have OriginBackfill. They are independent of what the
-// ledger already has for the same due times.
+// The executions keep their due times and have OriginBackfill. They run even if the job has already run for the same
+// due times.
 func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
 	out, err := s.backfill(ctx, id, req, commit.Need{})
 	return out.Created, err
@@ -67,8 +67,8 @@ type StartedBackfill struct {
 	Due     []time.Time // with BackfillRequest.DryRun: their due times, in order
 }
 
-// StartBackfill is Backfill with more in its result. BackfillStatus then returns how far the
-// executions have come, and CancelBackfill cancels them.
+// StartBackfill is like [Scheduler.Backfill], and also returns the ID of the backfill. Pass the ID to
+// [Scheduler.BackfillStatus] to see the progress, or to [Scheduler.CancelBackfill].
 func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
 	return s.backfill(ctx, id, req, commit.Need{Level: raftfsm.Level4, Field: "StartBackfill"}) // for the record of its progress
 }
@@ -246,9 +246,9 @@ type CancelBackfillOptions struct {
 	Started bool // also cancel executions that have started
 }
 
-// CancelBackfill cancels the executions of a backfill that have not started, by its Key or ID, and
-// returns how many these were. The backfill cannot be continued: with the same Key, Backfill
-// returns ErrConflict. After an error, call it again.
+// CancelBackfill cancels the executions of a backfill that have not started, by its Key or ID, and returns their
+// number. The backfill cannot be continued: with the same Key, Backfill returns ErrConflict. After an error, call it
+// again.
 func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o CancelBackfillOptions) (n int, err error) {
 	c, err := s.beginCall(ctx, checkID("job", job))
 	if err != nil {

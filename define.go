@@ -35,8 +35,8 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 	s.define(d, func(ctx context.Context, _ Execution) error { return fn(ctx) })
 }
 
-// Define gives a job a function with a typed payload, which is stored as JSON. For a job without a
-// payload, T is struct{}. The function is the job's handler, under the name Job.Handler or else Job.ID.
+// Define registers a job and its function, whose typed payload is stored as JSON. Call it at every start. For a job
+// without a payload, T is struct{}. The function is the job's handler, under the name Job.Handler or else Job.ID.
 //
 //	remind := chronos.Define(s, chronos.Job{ID: "remind"}, sendReminder)
 //	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, At: tomorrow})
@@ -52,9 +52,9 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // its call. There may be up to 5,000 calls. A new job does not exist before Run or its first trigger, so until
 // then, Get and Pause return [ErrNotFound]. For a schedule for each customer, use [TypedJob.Schedule].
 //
-// A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
-// NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and
-// the next Run waits a minute for the same call before it removes the job.
+// A call after Run has begun declares its job at once. A mistake in such a call stops no other job: Chronos logs the
+// mistake, NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and the
+// next Run waits a minute for the same call before it removes the job.
 func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Execution, payload T) error) *TypedJob[T] {
 	if job.Overlap == "" && job.TriggerOverlap == "" {
 		job.TriggerOverlap = OverlapQueue
@@ -82,13 +82,14 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 }
 
 // TypedJob triggers and schedules a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent
-// use, and work before Run: they create the job if it is missing. Only Run changes it.
+// use, and work before Run: they create the job if it is missing. Only Run updates the definition of an existing job.
 type TypedJob[T any] struct {
 	s       *Scheduler
 	defined *definedJob
 }
 
-// Trigger is [Scheduler.Trigger] with a typed payload. Leave req.Payload nil.
+// Trigger enqueues one item with the payload, and returns when the item is on disk. Leave req.Payload nil. See
+// [Scheduler.Trigger].
 func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest) (x Execution, err error) {
 	if err := encodePayload(&req, payload); err != nil {
 		return Execution{}, err
@@ -100,8 +101,8 @@ func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest
 	return x, err
 }
 
-// TriggerAll is [Scheduler.TriggerAll] with typed payloads. request returns the options for one of
-// them, such as its Group. If it is nil, there are none.
+// TriggerAll enqueues an item for each payload, in order. It calls request for the options of each item, such as its
+// Group; request may be nil. [Scheduler.TriggerAll] says what is stored after an error.
 func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func(T) TriggerRequest) (stored []Execution, err error) {
 	requests := make([]TriggerRequest, len(payloads))
 	for i, payload := range payloads {
@@ -119,7 +120,8 @@ func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func
 	return stored, err
 }
 
-// Cancel is [Scheduler.CancelGroup] for this job.
+// Cancel cancels the unfinished executions of one group of this job, and returns their number. See
+// [Scheduler.CancelGroup].
 func (j *TypedJob[T]) Cancel(ctx context.Context, group string) (n int, err error) {
 	if err := checkGroup(group); err != nil {
 		return 0, err

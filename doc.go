@@ -64,7 +64,7 @@
 //
 // # Look, test and grow
 //
-//   - [Scheduler.Findings] returns what needs a person, and the log says it, too.
+//   - [Scheduler.Findings] returns the problems that need a person. Chronos also logs them.
 //   - [chronoshttp] is a dashboard and an HTTP API. [prometheus] and [otel] report metrics and traces.
 //   - [chronostest] runs your jobs in virtual time.
 //   - With a [Cluster], three replicas share the jobs, and survive the loss of one. A web tier enqueues with
@@ -91,10 +91,10 @@
 //
 // Times:
 //
-//   - [Every] keeps a beat. [After] counts from the end of the last execution.
+//   - [Every] is due at a fixed interval. [After] counts from the end of the last execution.
 //   - [At] is a schedule with one due time. TriggerRequest.At delays one item.
-//   - [Schedule.In] overrides the zone in a text. [Schedule.DefaultZone] yields to it.
-//   - [Schedule.From] drops earlier due times, [Schedule.Anchor] shifts the beat of Every, and
+//   - [Schedule.In] overrides the zone in a text. [Schedule.DefaultZone] applies only if the text names no zone.
+//   - [Schedule.From] drops earlier due times, [Schedule.Anchor] shifts the due times of Every, and
 //     [Schedule.StartingAt] does both.
 //
 // Executions:
@@ -109,7 +109,7 @@
 //   - [RetryAfter] asks for another attempt. [Sleep] is a wait that happens once, between steps.
 //   - [Step] saves a result by name. [Checkpoint] saves one position in a long loop. [Progress] saves nothing to
 //     continue from.
-//   - [Status] says how an execution stands. [Stage] sorts the statuses for a search, as into retrying and failed.
+//   - [Status] is the state of an execution. [Stage] is a category for searches, such as retrying or failed.
 //
 // The past:
 //
@@ -117,19 +117,19 @@
 //   - [Scheduler.Events] begins now. [Scheduler.EventsAfter] continues from a cursor.
 //   - [Scheduler.Versions] lists a job's definitions, [Scheduler.Changes] who changed jobs, and
 //     [Scheduler.NotableChanges] only what may explain an incident.
-//   - [Scheduler.Delete] removes a job, and keeps its history. [Scheduler.Erase] removes a group's items with theirs.
+//   - [Scheduler.Delete] removes a job, and keeps its history. [Scheduler.Erase] removes all data of a group.
 //   - [Scheduler.Rollback] brings back a job's version, [Scheduler.Restore] a backup, and [Scheduler.Recover] a
 //     cluster that has lost its majority.
 //
-// [tutorial]: https://github.com/chronos-go/chronos/blob/main/docs/tutorial.md
-// [manual]: https://github.com/chronos-go/chronos/blob/main/docs/README.md
-// [guarantees]: https://github.com/chronos-go/chronos/blob/main/docs/guarantees.md
-// [make effects safe to repeat]: https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#make-effects-safe-to-repeat
-// [chronoshttp]: https://pkg.go.dev/github.com/chronos-go/chronos/chronoshttp
-// [prometheus]: https://pkg.go.dev/github.com/chronos-go/chronos/prometheus
-// [otel]: https://pkg.go.dev/github.com/chronos-go/chronos/otel
-// [chronostest]: https://pkg.go.dev/github.com/chronos-go/chronos/chronostest
-// [chronosclient]: https://pkg.go.dev/github.com/chronos-go/chronos/chronosclient
-// [jobfile]: https://pkg.go.dev/github.com/chronos-go/chronos/jobfile
-// [dispatch]: https://pkg.go.dev/github.com/chronos-go/chronos/dispatch
+// [tutorial]: https://github.com/chronos-go/chronos/blob/main/docs/tutorial.md [manual]:
+// https://github.com/chronos-go/chronos/blob/main/README.md#pages [guarantees]:
+// https://github.com/chronos-go/chronos/blob/main/docs/guarantees.md [make effects safe to repeat]:
+// https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#make-effects-safe-to-repeat [chronoshttp]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/chronoshttp [prometheus]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/prometheus [otel]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/otel [chronostest]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/chronostest [chronosclient]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/chronosclient [jobfile]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/jobfile [dispatch]:
+// https://pkg.go.dev/github.com/chronos-go/chronos/dispatch
 package chronos

@@ -16,17 +16,23 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the
-// group's handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them,
-// and so do the schedules, pauses and counted starts of the group. All jobs share the names of groups, so use names
-// such as "customer/47". It refuses an empty name.
+// Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the group's
+// handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them, and so
+// do the schedules, pauses and rate counters of the group. All jobs share the names of groups, so use names such as
+// "customer/47". It refuses an empty name.
 //
-// It returns how many executions it has removed, also with an error. Repeat the call then; until it succeeds, the
-// group may be paused.
+// It returns how many executions it has removed, also with an error. After an error, repeat the call; until it
+// succeeds, the group may be paused. [Scheduler.Wait] returns [ErrNotFound] for an erased execution.
 //
 // The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. With that
 // context, it can add no items or jobs, even through context.WithoutCancel, unless it has called Erase itself. Erase
 // does not wait for it. Jobs that follow an erased execution lose their copy of its output and error.
+//
+// A handler may erase its own group. Its execution is removed last, so a retry can finish the work. A handler that
+// erases its own job gets no retry.
+//
+// In [Scheduler.NotableChanges], an entry about this group alone loses the name, its selection, its note and its actor.
+// Other entries lose only an actor or owner that equals the group's name. Times and counts stay.
 //
 // When Erase returns, reads on this node and new backups lack the data. Within 24 hours it has left the files of
 // each running node. Older backups keep it, and a restore brings it back. Changes lists who erased how many

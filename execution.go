@@ -18,12 +18,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Execution is one record of the ledger: a run of a job at a due time, or for a trigger or
-// backfill. A due time at which nothing ran has an Execution too; its Status and Reason say
-// why.
+// Execution is one run of a job, for a due time, a trigger or a backfill. The ledger (the history) has a record of each
+// execution. A due time at which nothing ran has an Execution too; its Status and Reason say why.
 type Execution struct {
-	// ID is the same on every node and in every attempt. The IDs of one job sort by due time. An ID contains that of
-	// the job, so escape it in a URL. An item that is enqueued again after a restore gets another ID.
+	// ID identifies the execution, and is the same on every node and in every attempt. The IDs of one job sort by due
+	// time. An ID contains the job's ID, which may have slashes, so escape it in a URL. An item that is enqueued again
+	// after a restore gets another ID.
 	ID         string
 	Job        string
 	Generation uint64 // of the job
@@ -64,8 +64,7 @@ type Execution struct {
 	OutputTruncated bool
 	Error           string // of the newest attempt
 
-	// Progress is what the newest attempt has reported (the function Progress), or else an earlier
-	// one.
+	// Progress is the newest report that an attempt has made with the function [Progress].
 	Progress ProgressReport
 
 	CreatedAt time.Time // when it was committed
@@ -74,9 +73,9 @@ type Execution struct {
 	Attempts  []Attempt // the first attempt and the newest nine; attempts that ended in Sleep are left out first
 	Elided    int       // how many attempts between those are left out
 
-	// One record can stand for a range of due times at which nothing ran: Count of them, from
-	// Due to RangeTo. Otherwise Count is 1. CountIsFloor reports that there may be more,
-	// because counting stopped at a limit.
+	// RangeTo and Count describe a record that stands for several due times at which nothing ran: Count due times, from
+	// Due to RangeTo. For any other record, Count is 1. CountIsFloor reports that there may be more, because counting
+	// stopped at a limit.
 	RangeTo      time.Time
 	Count        int
 	CountIsFloor bool
@@ -94,15 +93,15 @@ type Execution struct {
 
 	At          time.Time         // TriggerRequest.At of a trigger
 	Key         string            // idempotency key of a trigger
-	Group       string            // TriggerRequest.Group of a trigger
+	Group       string            // TriggerRequest.Group of a trigger, or the group whose schedule was due
 	Actor, Note string            // the caller (WithActor) and the note of a trigger or backfill
 	Labels      map[string]string // of the job; only inside a handler
 
 	// CanceledBy is who has canceled or terminated it (WithActor), and RedrivenBy who has asked for its last redrive.
 	// A redrive empties CanceledBy. A handler sees neither.
 	CanceledBy, RedrivenBy string
-	// Dismissed reports whether DismissAll has noted that it needs no repair, and DismissedBy is who asked for that.
-	// A redrive clears both.
+	// Dismissed reports whether DismissAll has noted that the execution needs no repair, and DismissedBy is who asked
+	// for that. A redrive clears both.
 	Dismissed   bool
 	DismissedBy string
 }
@@ -163,7 +162,7 @@ const (
 	StatusTerminated Status = "terminated" // ended in the ledger while it ran; its result is refused
 	StatusTimedOut   Status = "timed_out"  // the last attempt exceeded Job.Timeout
 	StatusLost       Status = "lost"       // its node died and it is not repeated, or a backup had it unfinished
-	StatusSkipped    Status = "skipped"    // never ran: Reason overlap or paused
+	StatusSkipped    Status = "skipped"    // never ran: usually because of an overlap or a pause
 	StatusMissed     Status = "missed"     // never ran: no node could fire it, or its deadline passed
 	StatusDropped    Status = "dropped"    // never ran: the overlap buffer was full
 )
@@ -307,9 +306,11 @@ func timeFrom(ns int64) time.Time {
 	return time.Unix(0, ns).UTC()
 }
 
-// Cancel asks an execution to end. A waiting one ends at once. For a running one, the context
-// ends, and the execution is canceled when its handler returns an error. An execution that has
-// ended stays as it is. One that waits on a dead node ends with that node's lease.
+// Cancel asks an execution to end. A waiting execution ends at once. For a running execution, the handler's context
+// ends, and the execution is canceled when the handler returns an error. An execution that has ended stays as it is.
+//
+// If a node has prefetched the item (docs/queue.md#short-handlers), Cancel waits up to a second for that node. If the
+// node is dead, the item ends when the node's lease expires.
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
 	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{})
 }
@@ -435,7 +436,7 @@ type RedriveOptions struct {
 	StartOver bool
 }
 
-// RedriveWith is Redrive with options.
+// RedriveWith is [Scheduler.Redrive] with options.
 func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions) (Execution, error) {
 	job, exec, idErr := splitExecution(id)
 	c, err := s.beginCall(ctx, idErr)
@@ -465,7 +466,7 @@ func (s *Scheduler) executionAfter(job string, res *raftfsm.Result) Execution {
 	return Execution{ID: store.JoinID(job, res.Execution), Job: job, Due: timeFrom(due), Status: statusNames[res.Status], Count: 1}
 }
 
-// Parent is the end of an execution that another one follows.
+// Parent is the result of an execution, as a job that follows it (Job.Follow) receives it.
 type Parent struct {
 	ID              string // of the execution
 	Job             string
@@ -518,7 +519,8 @@ func parentFrom(p *store.Parent) Parent {
 	}
 }
 
-// Stage sorts executions as an operator asks for them (Query.Stage). Each execution is in exactly one stage.
+// Stage is a category of executions for searches (Query.Stage), such as retrying or failed. Each execution is in
+// exactly one stage.
 type Stage string
 
 // The stages.
@@ -598,7 +600,7 @@ func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err 
 	return out, err
 }
 
-// InterimLog is what an attempt had logged and put out before it ended.
+// InterimLog is the log and the output of an attempt that has not reported its end.
 type InterimLog struct {
 	AttemptLog
 	Output          []byte // the first 16 KiB of what it has passed to SetOutput
@@ -641,9 +643,10 @@ func (s *Scheduler) readLogs(ctx context.Context, id string) ([]*store.AttemptLo
 	return logs.GetAttempts(), err
 }
 
-// Payload returns the payload of a trigger (TriggerRequest.Payload). It is kept while the execution is unfinished,
-// and afterwards if Redrive can use it. Otherwise, as after a success, Payload returns nil. So it does for an
-// execution that uses its job's payload. For the run of a group's schedule, it returns the payload that the schedule has now.
+// Payload returns the payload of a trigger (TriggerRequest.Payload). It is kept while the execution is unfinished, and
+// afterwards if Redrive can use it. Otherwise, as after a success, Payload returns nil. It also returns nil for an
+// execution that uses its job's payload. For the run of a group's schedule, it returns the payload that the schedule
+// has now.
 func (s *Scheduler) Payload(ctx context.Context, executionID string) (payload []byte, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err

@@ -64,10 +64,12 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 	return err
 }
 
-// CancelGroup is Cancel for each execution of a group that is unfinished when the call begins. It returns how many it has
-// canceled or asked to end, also with an error. It refuses an empty name. A paused group stays paused.
+// CancelGroup cancels each execution of a group that is unfinished when the call begins, as [Scheduler.Cancel] does. It
+// returns how many it has canceled or asked to end, also with an error. It refuses an empty name. A paused group stays
+// paused.
 //
-// Programs cancel a group for each customer, so NotableChanges lists the call only with WithActor or WithNote.
+// Because such calls are routine, [Scheduler.NotableChanges] lists them only if ctx comes from [WithActor] or
+// [WithNote].
 func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, error) {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {
@@ -94,7 +96,7 @@ type PausedGroup struct {
 	Failed string
 }
 
-// PausedGroups lists the groups of a job that JobState.PausedGroups counts, sorted by name.
+// PausedGroups lists the paused groups of a job, sorted by name.
 func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[PausedGroup, error] {
 	return func(yield func(PausedGroup, error) bool) {
 		if err := checkID("job", job); err != nil {

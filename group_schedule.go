@@ -35,12 +35,18 @@ type GroupSchedule[T any] struct {
 	Last *Execution
 }
 
-// Schedule gives a group its own schedule in a job, or changes that or its payload. It returns the
-// GroupSchedule.NextDue, and writes nothing if the group has this schedule and payload. An empty payload stands for the job's.
+// Schedule gives a group its own schedule in a job, or changes the group's schedule or payload. It returns the next due
+// time (GroupSchedule.NextDue), and writes nothing if nothing differs. With an empty payload, the group uses the job's
+// payload.
 //
 // Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
 // gets the newest payload. Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the
-// rules of [Scheduler.Put]. While the group or the job is paused, due times are skipped.
+// rules of [Scheduler.Put]. While the group or the job is paused, due times are skipped. Resuming the job does not end
+// the pause of a group.
+//
+// The group's scheduled executions and its items share one queue. A new item waits for a scheduled execution that is
+// due, and ends the jitter of that execution. TriggerRequest.Unique returns such an execution, and
+// TriggerRequest.Replace leaves it alone.
 //
 // The schedule stays until Unschedule or Erase, even after its last due time. It keeps its job from being removed,
 // unless DeleteOptions.DropTriggers is set.
@@ -108,7 +114,8 @@ func (s *Scheduler) Schedules(ctx context.Context, job, after string) iter.Seq2[
 	}
 }
 
-// Schedule is [Scheduler.Schedule] with a typed payload.
+// Schedule gives a group, such as a customer, its own schedule and payload in this job, and returns the next due time.
+// See [Scheduler.Schedule].
 //
 //	next, err := digest.Schedule(ctx, "customer/4711", chronos.Cron("0 9 * * MON").In(zone), Digest{To: address})
 func (j *TypedJob[T]) Schedule(ctx context.Context, group string, schedule Schedule, payload T) (next time.Time, err error) {
@@ -146,14 +153,14 @@ func (j *TypedJob[T]) Unschedule(ctx context.Context, group string) error {
 	})
 }
 
-// ScheduleOf is [Scheduler.ScheduleOf] with a typed payload. If the payload is no T, it returns the other fields with
-// ErrInvalid.
+// ScheduleOf is [Scheduler.ScheduleOf] with a typed payload. If the payload cannot be decoded as a T, it returns the
+// other fields with ErrInvalid.
 func (j *TypedJob[T]) ScheduleOf(ctx context.Context, group string) (GroupSchedule[T], error) {
 	return j.typed(j.s.ScheduleOf(ctx, j.defined.job.ID, group))
 }
 
-// Schedules is [Scheduler.Schedules] with typed payloads. A schedule whose payload is no T comes with ErrInvalid,
-// and the list goes on. The list is empty until the job is stored.
+// Schedules is [Scheduler.Schedules] with typed payloads. A schedule whose payload cannot be decoded as a T comes with
+// ErrInvalid, and the list goes on. The list is empty until the job is stored.
 func (j *TypedJob[T]) Schedules(ctx context.Context, after string) iter.Seq2[GroupSchedule[T], error] {
 	return func(yield func(GroupSchedule[T], error) bool) {
 		for stored, err := range j.s.Schedules(ctx, j.defined.job.ID, after) {

@@ -22,18 +22,17 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Handler runs one attempt of an execution. Its context ends at Job.Timeout, when the execution
-// is canceled or revoked, and when the node stops. context.Cause returns the reason. A nil
-// error is success. Permanent and RetryAfter control what happens after another error. A panic
-// is a failed attempt.
+// Handler runs one attempt of an execution. Its context ends at Job.Timeout, when the execution is canceled or revoked,
+// and when the node stops. context.Cause returns the reason. A nil error is success. [Permanent] and [RetryAfter]
+// control what happens after another error. A panic is a failed attempt.
 //
-// An execution may have several attempts (Job.Delivery, Job.Retry). To make effects safe to
-// repeat, use Execution.ID, which is the same in all of them, or Execution.FencingToken, which
-// grows.
+// An execution may have several attempts (Job.Delivery, Job.Retry). To make effects safe to repeat, use Execution.ID,
+// which is the same in all of them. To refuse the writes of an outdated attempt, use Execution.FencingToken, which
+// grows with each attempt.
 type Handler func(ctx context.Context, x Execution) error
 
-// Handle registers the function that jobs name as their Handler. You may call it at any time,
-// but only once for each name. Executions whose handler no node has wait for it.
+// Handle registers the function that jobs name as their Handler. You may call it at any time, but only once for each
+// name. An execution waits until a running node has its handler.
 func (s *Scheduler) Handle(name string, h Handler) error {
 	if err := s.register(name, "", h); err != nil {
 		return err
@@ -326,16 +325,15 @@ func (c *handlerCall) outliveAttemptBriefly(ctx context.Context) (context.Contex
 	}
 }
 
-// ProgressReport is how far an execution has come. It is zero if its handler does not say so.
+// ProgressReport is how far an execution has come. It is zero unless the handler calls [Progress].
 type ProgressReport struct {
 	Done, Total int64 // Total is 0 if it is unknown
 	At          time.Time
 }
 
-// Progress reports that the handler has done so many steps of a total, 0 if that is unknown. Call it as
-// often as you like: the node commits the newest values every few seconds. Execution.Progress and the
-// dashboard show them. To continue after an interruption, use Checkpoint. Outside a handler it does
-// nothing.
+// Progress reports how much of its work the handler has done. Pass 0 as total if the total is unknown. Call it as often
+// as you like: the node commits the newest values every few seconds. Execution.Progress and the dashboard show them. To
+// continue after an interruption, use Checkpoint. Outside a handler it does nothing.
 func Progress(ctx context.Context, done, total int64) {
 	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
 		c.node.agent.ReportProgress(c.attempt, done, total)
@@ -484,9 +482,9 @@ func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkp
 //	...
 //	log.InfoContext(ctx, "imported", "rows", n)
 //
-// The attempt keeps each line as your handler writes it, so what that hides or drops is not stored.
-// For this, Chronos calls newHandler again for each line, with another writer. The handler must write to
-// that writer before Handle returns, and nowhere else: add other destinations with slog.NewMultiHandler.
+// The attempt keeps each line as your handler writes it, so values that your handler hides or drops are not stored. For
+// this, Chronos calls newHandler again for each line, with another writer. The handler must write to that writer before
+// Handle returns, and nowhere else: add other destinations with slog.NewMultiHandler.
 //
 // An attempt keeps up to 16 KiB: its first lines and the newest ones, and how many are missing between. A
 // line keeps its first 2 KiB. They are committed with the attempt's result, and also

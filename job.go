@@ -39,24 +39,30 @@ type Job struct {
 	// Description is free text of up to 1 KiB.
 	Description string
 
-	// Overlap says what happens when the job is due while an earlier execution is unfinished.
-	// Default OverlapSkip, except that the late runs of MisfireAll wait for their turn. For such a
-	// job, reads and Check leave the field empty, because Put would take OverlapSkip for a choice.
+	// Overlap says what happens when the job is due while an earlier execution is unfinished. Default [OverlapSkip].
+	//
+	// With MisfireAll, an empty Overlap lets the late executions wait for their turn, and an explicit OverlapSkip does
+	// not. So reads and Check leave the field of such a job empty.
 	Overlap Overlap
-	// TriggerOverlap is the overlap policy of triggers. With OverlapQueue, each trigger runs, one
-	// after the other. Default: that of Overlap, which by default skips a trigger while the job is
-	// busy.
+	// TriggerOverlap is the overlap policy of triggers. With OverlapQueue, each trigger runs, one after the other.
+	// Default: the same as Overlap, which by default skips a trigger while the job is busy. If both fields are empty,
+	// [Define] sets OverlapQueue.
 	TriggerOverlap Overlap
 	// Parallel is how many attempts of the job run at once on each node, including scheduled ones. With it, items
-	// without a Group run side by side, oldest first, whatever the overlap policies are. Chronos skips none of
-	// them, and a Pause holds them. Items of one group still run in order. Default: no limit, and the overlap
-	// policy applies. See docs/queue.md#side-by-side.
+	// without a Group run side by side, oldest first, whatever the overlap policies are. Chronos skips none of them,
+	// and a Pause holds them. Items of one group still run in order. Default: no limit, and the overlap policy applies.
+	// See docs/queue.md#run-items-in-parallel.
+	//
+	// Scheduled executions still follow Overlap. Items that wait for Parallel hold no slot of Concurrency. The first of
+	// them shows WaitingCapacity, and the others WaitingOverlap.
+	//
+	// If you add Parallel, it also applies to the waiting items, which may start out of order once. If you remove it,
+	// the waiting items run one by one, and a pause still holds them.
 	Parallel int
 	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
 	// 1,000.
 	BufferMax int
-	// Misfire says what happens to due times that passed by more than a second because no node
-	// could fire them. Default MisfireLatest.
+	// Misfire says which due times run late after an outage. Default MisfireLatest.
 	Misfire Misfire
 	// CatchUpMax is how many missed due times MisfireAll runs late. Default 100, at most
 	// 10,000.
@@ -64,8 +70,8 @@ type Job struct {
 	// CatchUpWindow is the age above which missed due times are not run late. Default: no
 	// limit, but 24 hours for MisfireAll.
 	CatchUpWindow time.Duration
-	// StartDeadline is how late an execution may start. One that could not start by then is
-	// missed. Default: no limit.
+	// StartDeadline is how long after its due time and jitter the first attempt of an execution may start. An execution
+	// that cannot start by then is missed. Default: no limit.
 	StartDeadline time.Duration
 	// Retry says how failed attempts are repeated. Default: they are not.
 	Retry Retry
@@ -79,12 +85,12 @@ type Job struct {
 	// Follow makes the job run after executions of other jobs have ended. Default: it follows
 	// none.
 	Follow Follow
-	// Concurrency makes the job share a number of slots with other jobs. Default: it shares
+	// Concurrency sets concurrency limits and rate limits for the whole cluster, which several jobs can share. Default:
 	// none.
 	Concurrency Concurrency
-	// Priority orders executions that wait for capacity, a slot or a rate: higher goes first. Each minute of
-	// waiting outweighs one step, so that no execution waits indefinitely. But a crowd, such as
-	// a million jobs that are due at 09:00, does not outweigh a few with a higher priority. From -100 to 100.
+	// Priority orders executions that wait for capacity, a slot or a rate: higher goes first. From -100 to 100; default
+	// 0. Each minute of waiting adds one point, so that no execution starves. A burst, such as a million jobs that are
+	// due at 09:00, does not overtake jobs with a higher priority in this way.
 	Priority int
 	// MaxRuns ends the schedule after this many scheduled executions. Triggers do not count, and
 	// neither do due times that were skipped, missed or dropped. Default: no limit.
@@ -95,17 +101,20 @@ type Job struct {
 	// program may put such a job at every start: it does not come back. Redrive still runs
 	// an execution that has failed.
 	RemoveAfter bool
-	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries,
-	// or is lost. Besides what Pause holds, such a pause holds all executions that the job has then,
-	// also their retries. A later Trigger without a time or group runs, so that you can try a repair.
+	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries, or is lost. Unlike
+	// Pause, such a pause also holds all executions that are already queued, and their retries. A later Trigger without
+	// a time or group runs, so that you can try a repair.
 	PauseOnFailure bool
 	// PauseAfterFailures pauses the job when this many executions in a row have failed after all
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
 	// means 1. Default: never. At most 10,000.
 	PauseAfterFailures int
 	// PauseGroupOnFailure pauses a group (see PauseGroup) when one of its items has failed or timed out after all
-	// retries, or is lost. So later items do not overtake the failed item. Redrive runs that item first, and ends
-	// the pause. ResumeGroup continues without it.
+	// retries, or is lost. So later items do not overtake the failed item. Redrive runs that item first, and ends the
+	// pause. ResumeGroup continues without it.
+	//
+	// If several items of the group have failed, the pause ends when the last of them is repaired. If retention has
+	// removed one of them, only ResumeGroup ends the pause.
 	PauseGroupOnFailure bool
 	// RunOnFullDisk lets the job start while the disk is so full that no other job does.
 	// It is for jobs that report the condition or delete files. See
@@ -169,7 +178,7 @@ type JobState struct {
 	// Retiring reports whether the job's owner no longer declares it (Declare). It starts
 	// nothing new, and is removed when its executions have ended.
 	Retiring bool
-	// Kind is the name of its kind of work (Kind.Name). It is empty below feature level 6.
+	// Kind is the name of its kind of work (Kind.Name).
 	Kind string
 }
 
@@ -189,12 +198,16 @@ const (
 	OverlapQueue          Overlap = "queue"           // they wait in order, without a limit; none is skipped
 )
 
-// Misfire is what happens to due times that passed by more than a second because no node could
-// fire them. The ledger records each of them, run or not.
+// Misfire says which due times run late after an outage. A due time is missed if it passes by more than a second, plus
+// its jitter, while no node can run it. The ledger records each missed due time, whether it runs or not.
+//
+// The jitter of a late execution counts from the end of the outage, unless the job has a StartDeadline. If an outage
+// interrupts a burst, the policy applies only to the due times that have no record yet.
 type Misfire string
 
-// The misfire policies. With MisfireAll, the late runs go one after the other, unless Job.Overlap
-// is set: then that policy applies to them.
+// The misfire policies. With MisfireAll, the late runs go one after the other, unless Job.Overlap is set: then that
+// policy applies to them. New due times wait behind the late runs, as long as an execution ends between one due time
+// and the next.
 const (
 	MisfireLatest   Misfire = "latest"   // one execution, for the last missed due time (default)
 	MisfireEarliest Misfire = "earliest" // one execution, for the first missed due time
@@ -237,8 +250,8 @@ type Placement struct {
 	Sticky bool
 }
 
-// Concurrency limits how many executions with the same key are unfinished at once in the whole
-// cluster. Jobs with the same key share these slots.
+// Concurrency limits how many executions run at once, and how often they start, in the whole cluster. Jobs with the
+// same Key share a number of slots and a rate limit.
 //
 // An execution takes its slot when it is ready to start, and keeps it until it has ended, also while it waits
 // for a node or a retry. Only an item with a Group or Job.Parallel frees its slot between attempts. Executions
@@ -258,8 +271,8 @@ type Concurrency struct {
 	// counts all attempts with the key, also repeated ones and those of jobs without a Rate.
 	// Attempts that have to wait do so like those without a slot. Default: no limit.
 	//
-	// An attempt counts when Chronos assigns it to a node. A job counts attempts from the Put on
-	// that gave it this Rate or Per. If the clocks of nodes differ by a second, a period may be a second shorter.
+	// An attempt counts when Chronos assigns it to a node. The count begins when a Put gives the job this Rate or Per.
+	// If the clocks of nodes differ by a second, a period may be a second shorter.
 	Rate int
 	// Per is the period for Rate and RatePerGroup, at least a second. Default: a minute.
 	Per time.Duration
@@ -292,9 +305,13 @@ type Retry struct {
 	// lost. An attempt is lost if its process died, froze or lost contact before it could
 	// report. Set it for a job that could kill its process. Default: no limit; at most 10,000.
 	//
-	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated.
-	// Failed attempts, and those that a stopping node requeues, do not count. Executions that were
-	// lost together repeatedly run apart, which spares the neighbors of the cause: see docs/policies.md#delivery.
+	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated. Failed attempts, and those
+	// that a stopping node requeues, do not count.
+	//
+	// Executions that were lost together twice run apart, so that the healthy ones can finish
+	// (docs/policies.md#items-that-crash-the-process). Each node runs one of them at a time, beside its other work.
+	// More than 32 run in batches, which shrink with each loss; the last attempt that MaxLost allows is never in a
+	// batch. They wait for each other for at most a day, and never beyond MaxElapsed.
 	MaxLost int
 }
 

@@ -30,11 +30,13 @@ type Schedule struct{ builder schedule.Builder }
 // Days of the week are 0 to 7, where 0 and 7 are Sunday (Quartz counts from 1). When both
 // day-of-month and day-of-week are restricted, a day matches if either does, as in Vixie cron.
 //
-// A job with a fixed time that falls into a daylight-saving gap runs once, right after the gap.
-// If its time comes twice, it runs the first time only. This follows Debian's cron(8).
+// A job with a fixed time that falls into a daylight-saving gap runs once, right after the gap. If its time comes
+// twice, it runs the first time only. This follows Debian's cron(8). A clock change of more than three hours counts as
+// a correction: a skipped time is not due, and a repeated time is due twice.
 //
-// Cron also accepts the complete text form, so that schedules from a configuration file need no
-// other function: "@every 90s", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25".
+// Cron also accepts the complete text form, so that schedules from a configuration file need no other function: "@every
+// 90s", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25". A systemd calendar event follows systemd's rule for
+// daylight saving only if it begins with "OnCalendar=".
 func Cron(expr string) Schedule { return Schedule{schedule.CronBuilder(expr)} }
 
 // Every is due every d, at least 1 ms. Its due times are aligned to an anchor,
@@ -50,7 +52,7 @@ func After(d time.Duration) Schedule {
 	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})}
 }
 
-// At is due once. Put describes what happens if that time has passed.
+// At is due once. [Scheduler.Put] describes what happens if that time has passed.
 func At(t time.Time) Schedule {
 	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})}
 }
@@ -79,10 +81,9 @@ func ParseSchedule(text string) (Schedule, error) {
 // IsZero reports whether the schedule is the zero Schedule, which has no due times.
 func (s Schedule) IsZero() bool { return s.builder.IsZero() }
 
-// Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be
-// due is an error. For a new job, Put and Check also refuse expressions that mean something
-// else to the scheduler whose notation they use. A job that is stored with such a schedule
-// can be put with it again.
+// Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be due returns
+// [ErrNeverDue]. For a new job, Put and Check also refuse expressions that mean something else to the scheduler whose
+// notation they use. A job that is stored with such a schedule can be put with it again.
 func (s Schedule) Err() error {
 	_, err := s.builder.Compile()
 	return scheduleError(err)
@@ -189,7 +190,7 @@ func LocalZone() (*time.Location, error) {
 // "Etc/GMT-2", which is UTC+2.
 func (s Schedule) In(loc *time.Location) Schedule { return Schedule{s.builder.In(loc)} }
 
-// DefaultZone is In for schedules whose text names no time zone. A zone in the text (CRON_TZ=)
+// DefaultZone sets the time zone of a schedule whose text names none; see [Schedule.In]. A zone in the text (CRON_TZ=)
 // stays. Use it for texts that users write.
 func (s Schedule) DefaultZone(loc *time.Location) Schedule {
 	return Schedule{s.builder.DefaultZone(loc)}
@@ -235,9 +236,8 @@ func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.S
 // Anchor sets the time to which the due times of Every are aligned.
 func (s Schedule) Anchor(t time.Time) Schedule { return Schedule{s.builder.Anchor(t)} }
 
-// Jitter delays each start by a part of d, at most 24 hours. The delay is different for each
-// job and due time, but does not change. It never reaches the next due time. The ledger keeps
-// the original due time.
+// Jitter delays each start by up to d, which may be at most 24 hours. The delay is different for each job and due time,
+// but does not change. It never reaches the next due time. The ledger keeps the original due time.
 func (s Schedule) Jitter(d time.Duration) Schedule {
 	return s.with(func(spec *schedule.Spec) { spec.Jitter = d })
 }
@@ -337,9 +337,9 @@ func (s Schedule) ExceptDays(days ...string) Schedule { return Schedule{s.builde
 //
 //	Cron("*/10 * * * *").Except(Cron("* 2-3 * * *"))
 //
-// The other schedule is a cron expression, or a union of several, in the same time zone and
-// without options except MatchBothDays. Up to six expressions can be excluded. One without a
-// seconds field excludes whole minutes.
+// The other schedule is a cron expression, or a union of several, in the same time zone and without options except
+// MatchBothDays. Up to six expressions can be excluded. An expression without a seconds field excludes whole minutes.
+// In the text form (not=), "+" joins the expressions, and a leading "&" stands for MatchBothDays.
 //
 // Daylight saving is applied afterwards: an excluded time is due in neither pass of a repeated
 // hour. In a union, every member must be a cron schedule and must keep at least one due time.
@@ -363,9 +363,9 @@ const (
 // business day. Due times that then coincide become one. Holidays are written like the days of
 // ExceptDays.
 //
-// The weekend is Saturday and Sunday, unless holidays contains days of the week ("FRI..SAT").
-// In that case only the listed days are not business days. A second call replaces the first.
-// Days that ExceptDays excludes are excluded after the move.
+// The weekend is Saturday and Sunday, unless holidays contains days of the week ("FRI..SAT"). In that case only the
+// listed days are not business days. At most 31 days in a row may be non-business days. A second call replaces the
+// first. Days that ExceptDays excludes are excluded after the move.
 func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
 	code, ok := schedule.RollNamed(string(roll))
 	if !ok {

@@ -38,14 +38,20 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // writes all earlier steps again. The result is stored as JSON, and even the first call returns the decoded
 // copy. Use struct{} for a step without a result.
 //
-// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. A
-// Permanent error is stored like a result, so a handler that goes on takes the same path in later attempts. They get
-// up to 4 KiB of its text. errors.Is recognizes its sentinels by their type and text, and errors.As finds the types
-// that JSON can restore. Other errors are not stored.
+// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. A Permanent
+// error is stored like a result, so a handler that goes on takes the same path in later attempts. They get up to 4 KiB
+// of its text. errors.Is recognizes its sentinels by their type and text, and errors.As finds the types that JSON can
+// restore. Other errors are not stored.
 //
-// Redrive repeats a failed step if the handler has returned its error, also wrapped with %w or joined, or has begun
-// no other step or sleep after it. After an error that wraps none of these, such as "2 failed", it repeats the steps
-// that have failed for good in a row at the end. It keeps earlier errors, because a later step may have done the work.
+// So keep the type and text of such sentinels while executions are unfinished. The exported fields of a stored error
+// are saved as JSON, so tag secrets with `json:"-"`. If the steps need the room, Chronos keeps only 200 bytes of the
+// text.
+//
+// Redrive repeats a failed step if the handler has returned its error, also wrapped with %w or joined, or has begun no
+// other step or sleep after it. After an error that wraps none of these, such as "2 failed", it repeats the steps that
+// have failed for good in a row at the end. It keeps earlier errors, because a later step may have done the work. If it
+// keeps an error that you want to repeat, let the handler return that error, and redrive twice.
+// RedriveOptions.StartOver repeats all steps.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -138,9 +144,10 @@ func saveResult[T any](c *handlerCall, name string, result T) (T, error) {
 }
 
 // Sleep lets the execution wait for d without a goroutine. It returns an error that matches ErrSleeping, which the
-// handler returns, also wrapped with %w. When the time has passed, the handler is called again, on any node. Its finished
-// steps then return their results, and Sleep returns nil. The first call of a name sets the time, so d may differ later.
-// Sleeps and steps share their names and their limits; see Step.
+// handler returns, also wrapped with %w. When the time has passed, the handler is called again, on any node. Its
+// finished steps then return their results, and Sleep returns nil. The first call of a name sets the time, so d may
+// differ later. Sleeps and steps share their names and their limits; see [Step]. A sleep ends the whole attempt, so
+// call it after the handler's other goroutines have ended.
 //
 // A sleeping execution is unfinished: it keeps its place in its group, and the overlap policy applies. So give
 // the job Parallel, or its triggers a Group. The execution holds no slot of Job.Concurrency, and does not count

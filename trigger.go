@@ -23,10 +23,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// TemporaryKeyPrefix marks a TriggerRequest.Key that only serves to repeat one call safely. Chronos keeps such
-// a key and its execution for at least 15 minutes after the item has ended or was replaced, whatever Retention
-// says. Afterwards, Retention treats the execution as if it had no key. Below feature level 6, the prefix has
-// no effect.
+// TemporaryKeyPrefix marks a TriggerRequest.Key that only serves to repeat one call safely. Chronos keeps such a key
+// and its execution for at least 15 minutes after the item has ended or was replaced, whatever Retention says.
+// Afterwards, Retention treats the execution as if it had no key.
 const TemporaryKeyPrefix = "chronos.temp:"
 
 // TriggerRequest has the options of a Trigger. The zero value triggers the job as it is
@@ -51,15 +50,16 @@ type TriggerRequest struct {
 	// Put the type into the name, as in "order/" + id, because Erase removes a name from every job.
 	//
 	// By default, the items of a group run one by one, in the order in which their time comes, and none is skipped.
-	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. Different groups
-	// run side by side, and take turns for slots, rates and the capacity of nodes. See docs/queue.md.
+	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. So with a
+	// TriggerOverlap of OverlapSkip, an item without At is skipped while another item of its group is unfinished.
+	// Different groups run side by side, and take turns for slots, rates and the capacity of nodes. See docs/queue.md.
 	Group string
 	// Replace makes this item replace the earlier items of its Group:
 	//   - The first item that has not started keeps its ID, and gets the new payload, time and note.
 	//   - Other items that wait, also for a retry or in a Sleep, end as canceled, with ReasonReplaced.
 	//   - A running item finishes its attempt, and is not retried. Its failure pauses neither the job nor the
 	//     group. The new item is not skipped, and runs after it, unless Concurrency.PerGroup allows more.
-	//   - An item with a checkpoint or a finished Step is completed.
+	//   - An item with a checkpoint or a finished Step is not replaced, and runs to its end.
 	//   - Failed items need no repair any more, so RedriveAll leaves them. They get ReasonReplaced, unless they
 	//     have a reason.
 	//
@@ -83,10 +83,14 @@ type TriggerRequest struct {
 	Note string
 }
 
-// Trigger runs the job outside its schedule: now, or at TriggerRequest.At. Without At or Group
-// it works while the job is paused, unless the job has Parallel or the pause holds all (PauseOptions.HoldAll). The overlap
-// policy applies: the Status of the returned execution says whether it was skipped. See
-// Job.Parallel and Job.TriggerOverlap for triggers that must not be skipped.
+// Trigger enqueues one item of a job, which runs now or at TriggerRequest.At. The item is on disk when the call
+// returns.
+//
+// The job's overlap policy can skip the item, so check the Status of the returned execution. See Job.Parallel and
+// Job.TriggerOverlap for items that must not be skipped.
+//
+// An item without At or Group runs even while the job is paused, unless the job has Parallel or the pause has
+// PauseOptions.HoldAll.
 func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) (Execution, error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check())
 	if err != nil {
@@ -264,8 +268,8 @@ type WaitingTrigger struct {
 	At time.Time
 }
 
-// WaitingTriggers lists the triggers of a job that JobState.Triggers counts, earliest TriggerRequest.At first.
-// While the job is paused, these times may have passed.
+// WaitingTriggers lists the delayed items of a job, earliest TriggerRequest.At first. While the job is paused, these
+// times may have passed.
 //
 // While such late items are in the list, a new item that must not overtake them is listed, too, even without
 // At. With Placement.EveryNode, it then gets new IDs, as an item with At does. A redriven item does not wait
@@ -304,8 +308,9 @@ const (
 	answerPatience = time.Second
 )
 
-// TriggerAll is Trigger for many requests, and much faster. It checks all of them before it stores any.
-// They take effect in order, and the execution at an index is that of the request at the same index.
+// TriggerAll enqueues many items of a job, much faster than a [Scheduler.Trigger] for each. It checks all requests
+// before it stores any. They take effect in order, and the execution at an index is that of the request at the same
+// index.
 //
 // After an error, the result has exactly the executions that were stored, so requests[len(result):] are
 // left. An execution without an ID stands for a request that was refused although a later one was stored.
