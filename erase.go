@@ -136,11 +136,6 @@ func (s *Scheduler) newErasure(c *commit.Call) *erasure {
 // begin commits the record of the erasure. When it returns, this node has applied all earlier writes.
 func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 	e.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
-	if e.Actor == "" {
-		if err := e.s.view(e.joinRecentErasures); err != nil {
-			return err
-		}
-	}
 	if age := e.s.options.Retention.Age; age > 0 {
 		body.ForgetBefore = e.s.now().Add(-age).UnixNano()
 	}
@@ -436,25 +431,6 @@ func erasedInWords(isJob bool) string {
 		return "a job"
 	}
 	return "a group"
-}
-
-// joinRecentErasures lets an erasure without an actor count in the notable change of such erasures that has begun
-// within a day. A program erases each customer who leaves, and Changes lists these erasures one by one.
-func (e *erasure) joinRecentErasures(r *store.Reader) error {
-	now := e.s.now()
-	own := e.PartOf
-	return r.NotableReverse(own.Kind, store.NotableIDAbove(now.UnixNano()), func(n *store.Notable) (more bool) {
-		if now.Sub(timeFrom(n.At)) >= 24*time.Hour {
-			return false
-		}
-		if n.Actor != "" || n.Erased || n.Selection != own.Selection {
-			return true
-		}
-		own.At = n.At
-		own.Index = n.Index
-		own.Number = n.Number
-		return false
-	})
 }
 
 // removeFromNotable removes the group or job in q from the notable changes. It reads them all; their number is limited.

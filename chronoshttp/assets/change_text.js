@@ -27,7 +27,7 @@ const texts = {
   'executions.dismissed': executions('Dismissed'),
   'backfill.started': (c) => `Backfilled ${plural(c.count, 'execution')}`,
   'backfill.canceled': (c) => `Canceled ${plural(c.count, 'execution')} of a backfill`,
-  erased: (c) => `Erased ${(c.actor && c.selection) || 'data'} with ${plural(c.count, 'execution')}`,
+  erased: (c) => `Erased ${c.selection || 'data'} with ${plural(c.count, 'execution')}`,
   restored: () => 'Restored a backup',
   recovered: () => 'Recovered the cluster',
 };

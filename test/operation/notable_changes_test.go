@@ -366,16 +366,15 @@ func TestErasureLeavesTheChangesOfOthers(t *testing.T) {
 	})
 }
 
-func TestErasuresWithoutActorAreOneChangeInADay(t *testing.T) {
+func TestEachErasureIsAChangeOfItsOwn(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{ID: "mail"})
-		for _, actor := range []string{"", "ann", "", "", "", "ann"} {
+		for _, actor := range []string{"", "", "ann"} {
 			r.MustTrigger("mail", chronos.TriggerRequest{Group: "g"})
 			mustCount(r)(r.Erase(chronos.WithActor(r.Ctx, actor), "g"))
-			time.Sleep(6 * time.Hour)
 		}
 		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
-			"erased 3 selected=a group", "erased 1 by=ann selected=a group", "erased 1 selected=a group", "erased 1 by=ann selected=a group",
+			"erased 1 selected=a group", "erased 1 selected=a group", "erased 1 by=ann selected=a group",
 		})
 	})
 }
