@@ -177,9 +177,9 @@ const (
 	ChangeDismissed        ChangeKind = "executions.dismissed" // by DismissAll
 	ChangeBackfilled       ChangeKind = "backfill.started"
 	ChangeBackfillCanceled ChangeKind = "backfill.canceled"
-	ChangeErased           ChangeKind = "erased"    // names neither the group nor the job; without an actor, it stands for up to a day of erasures
+	ChangeErased           ChangeKind = "erased"    // names neither the group nor the job
 	ChangeRestored         ChangeKind = "restored"  // the note says which backup, and what may be lost
-	ChangeRecovered        ChangeKind = "recovered" // by Recover; Nodes has the survivors
+	ChangeRecovered        ChangeKind = "recovered" // from a lost majority; Nodes has the survivors
 )
 
 var notableKinds = map[store.NotableKind]ChangeKind{

@@ -315,6 +315,9 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
+	if plan, found := s.node.PlanOfPeersFile(); found {
+		s.recordRecovery(ctx, plan, "")
+	}
 	if err := s.startBackups(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -27,6 +27,11 @@ type RecoveryPlan struct {
 	NewestWrite time.Time `json:"newest_write"`
 }
 
+// PlanOfPeersFile returns the epoch and the survivors of a recovery that this start has made from a peers file.
+func (n *Node) PlanOfPeersFile() (plan RecoveryPlan, found bool) {
+	return RecoveryPlan{Epoch: string(n.dir.Epoch), Survivors: n.dir.Survivors}, len(n.dir.Survivors) > 0
+}
+
 // lostBecause has the reason for which a node in each condition is given up.
 var lostBecause = map[condition]string{
 	isSilent:     "it does not answer",

@@ -145,6 +145,14 @@ func TestClusterRecoversTwoOfFive(t *testing.T) {
 		if c.MostAtOnce("job") > 1 {
 			t.Errorf("%d live attempts", c.MostAtOnce("job"))
 		}
+		var survivors []string
+		for change, err := range c.Nodes["b"].NotableChanges(t.Context(), chronos.NotableChangeQuery{Kinds: []chronos.ChangeKind{chronos.ChangeRecovered}}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			survivors = append(survivors, change.Nodes...)
+		}
+		rig.WantSame(t, "survivors in the changes", survivors, []string{"a", "b"})
 	})
 }
 

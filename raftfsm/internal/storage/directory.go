@@ -82,9 +82,10 @@ type Cluster struct {
 type Directory struct {
 	Node      string // the name of the node
 	Epoch     mesh.Epoch
-	Identity  string // of the cluster, "" if the files have none
-	Grown     bool   // the directory of a single process has become this member
-	Since     uint64 // Seat.Since of this node at the start, or mesh.Joining
+	Identity  string   // of the cluster, "" if the files have none
+	Grown     bool     // the directory of a single process has become this member
+	Since     uint64   // Seat.Since of this node at the start, or mesh.Joining
+	Survivors []string // the nodes of the peers file, if this start has found one
 	State     *store.Store
 	Log       *LogStore
 	Snapshots raft.SnapshotStore
@@ -127,6 +128,9 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	d.startPoint = r.startPoint
+	for _, m := range r.newMembers {
+		d.Survivors = append(d.Survivors, m.Node)
+	}
 	return d, nil
 }
 
