@@ -77,10 +77,13 @@ func (l *look) checkAttempt(x *execution) {
 	if !l.hasHeldUp(x, lastSign) {
 		return
 	}
-	l.count(&j.longRunning, x, start)
 	usual := l.usualFor(x)
+	isTooLong := l.isFarTooLong(x, lastSign, usual)
+	if isTooLong || !x.isExpectedToLast(usual) {
+		l.count(&j.longRunning, x, start)
+	}
 	blocks := l.blocksSchedule(x, start)
-	if !blocks && !l.isFarTooLong(x, lastSign, usual) {
+	if !blocks && !isTooLong {
 		return
 	}
 	text := "an attempt of " + x.owner() + " has run for " + span(l.age(start))
@@ -100,6 +103,12 @@ func (l *look) checkAttempt(x *execution) {
 	}
 	f.Subject.Node = x.Node
 	l.add(f)
+}
+
+// isExpectedToLast reports whether the program announces a long attempt, by a Timeout or by Progress, and no earlier
+// success or failure speaks against that.
+func (x *execution) isExpectedToLast(usual usualDuration) bool {
+	return (x.job.def.Timeout > 0 || x.Progress != nil) && !usual.isKnown && x.Failures == 0
 }
 
 // lastProgress returns when an execution has last reported progress, or saved a checkpoint or a step.

@@ -76,3 +76,15 @@ func TestLaterTimeoutHidesNoHungAttempt(t *testing.T) {
 		want(s.T, s.Scheduler, "hung job")
 	})
 }
+
+func TestFirstItemsMayFillParallelUntilTheyTimeOut(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(hangAfter(0))
+		s.MustPut(chronos.Job{Parallel: 2, Timeout: time.Hour, Retry: chronos.Retry{MaxAttempts: 9}})
+		enqueue(s.Node, "job", 4, 0)
+		s.Pass(50 * time.Minute)
+		want(s.T, s.Scheduler, "capacity job")
+		s.Pass(90 * time.Minute)
+		want(s.T, s.Scheduler, "parallel-full job")
+	})
+}
