@@ -28,6 +28,12 @@ func SplitSeriesID(id string) (job, group string) {
 // IsGroupRun reports whether the schedule of a group has created an execution.
 func IsGroupRun(x *Execution) bool { return x.Origin == Origin_ORIGIN_SCHEDULE && x.Group != "" }
 
+// IsPlainRun reports whether an execution does the same work as each run of its job's own schedule. The record of a
+// success cannot tell, because it has lost its payload.
+func IsPlainRun(x *Execution) bool {
+	return x.Group == "" && !x.HasPayload && x.Origin != Origin_ORIGIN_BACKFILL
+}
+
 // sharedPayloadMark begins the key of a payload that the runs of a schedule share. No key of an execution begins so.
 const sharedPayloadMark = "~"
 

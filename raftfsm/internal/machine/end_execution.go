@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"cmp"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -28,7 +30,7 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 // waited for this one, and does not pause or remove the job.
 func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	if isActive(x) {
-		e.countOutcome(job, exec, status)
+		e.countOutcome(job, exec, x, status)
 	}
 	hadPlaceInGroup := x.Group != "" && x.Wait != waitsForTriggerTime
 	x.LeftLine = hadPlaceInGroup && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
@@ -47,11 +49,12 @@ func failed(s store.Status) bool {
 
 // countOutcome notes how the newest execution of a job ended, and counts failures in a row. A success resets all
 // numbers of failuresTowardPause.
-func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
+func (e *entry) countOutcome(job *jobState, exec string, x *store.Execution, status store.Status) {
 	job.state.LastStatus = status
 	job.state.LastEnd = e.now
 	switch {
 	case status == store.Status_STATUS_SUCCEEDED:
+		e.noteRepairedRuns(job, x)
 		job.state.LastSuccess = e.now
 		job.state.Failures = 0
 		job.state.FailuresAtResume = 0
@@ -59,6 +62,17 @@ func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
 		e.noteSuccess(job, exec)
 	case failed(status):
 		job.state.Failures++
+	}
+}
+
+// noteRepairedRuns keeps the success of an item from hiding that a run of its job's schedule has failed. The caller
+// updates LastSuccess afterwards.
+func (e *entry) noteRepairedRuns(job *jobState, succeeded *store.Execution) {
+	switch {
+	case store.IsPlainRun(succeeded):
+		job.state.RunsRepairedUntil = 0
+	case job.state.LastDue != 0 && e.follows(itemsRepairNoRuns):
+		job.state.RunsRepairedUntil = cmp.Or(job.state.RunsRepairedUntil, job.state.LastSuccess, job.record.GetCreatedAt())
 	}
 }
 

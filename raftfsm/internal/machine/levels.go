@@ -232,6 +232,8 @@ const (
 	missedRunsDoNotCount
 	// A job's own queue advances before its concurrency key gives a slot to a lower priority.
 	urgentJobsReachKeyFirst
+	// A scheduled job remembers its last successful run when one of its items succeeds.
+	itemsRepairNoRuns
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -1816,12 +1816,13 @@ type Schedule struct {
 	KeysExpiredTo     int64   `protobuf:"varint,170,opt,name=keys_expired_to,json=keysExpiredTo,proto3" json:"keys_expired_to,omitempty"`             // temporary keys that were stored up to this time may be gone; later ones have not expired
 	Pruned            *Pruned `protobuf:"bytes,190,opt,name=pruned,proto3" json:"pruned,omitempty"`
 	// From feature level 7 on.
-	WithheldDue       int64  `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"`                   // what next_due would be without max_runs; 0 = none, or max_runs is not reached
-	GroupSchedules    uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"`          // records groupschedules/{job}/ that are not removed
-	PausedThrough     int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`             // the last moment of the newest pause that has ended while groups had schedules
-	KeptForGroups     uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`           // records with kept_for_group that are not in kept/
-	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                      // when the job was last declared again after it had been retired with such schedules
-	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"` // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
+	WithheldDue       int64  `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"`                     // what next_due would be without max_runs; 0 = none, or max_runs is not reached
+	GroupSchedules    uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"`            // records groupschedules/{job}/ that are not removed
+	PausedThrough     int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`               // the last moment of the newest pause that has ended while groups had schedules
+	KeptForGroups     uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`             // records with kept_for_group that are not in kept/
+	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                        // when the job was last declared again after it had been retired with such schedules
+	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"`   // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
+	RunsRepairedUntil int64  `protobuf:"varint,261,opt,name=runs_repaired_until,json=runsRepairedUntil,proto3" json:"runs_repaired_until,omitempty"` // while the newest success of a scheduled job is no plain run: the last that was one, or the job's creation
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2265,6 +2266,13 @@ func (x *Schedule) GetReturnedAt() int64 {
 func (x *Schedule) GetDismissedFailures() uint32 {
 	if x != nil {
 		return x.DismissedFailures
+	}
+	return 0
+}
+
+func (x *Schedule) GetRunsRepairedUntil() int64 {
+	if x != nil {
+		return x.RunsRepairedUntil
 	}
 	return 0
 }
@@ -7972,7 +7980,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf1\x10\n" +
+	"definition\"\xa2\x11\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8047,7 +8055,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroups\x12 \n" +
 	"\vreturned_at\x18\xf3\x01 \x01(\x03R\n" +
 	"returnedAt\x12.\n" +
-	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailuresJ\x04\bF\x10G\"\xb6\x03\n" +
+	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailures\x12/\n" +
+	"\x13runs_repaired_until\x18\x85\x02 \x01(\x03R\x11runsRepairedUntilJ\x04\bF\x10G\"\xb6\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +

@@ -1024,6 +1024,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RunsRepairedUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RunsRepairedUntil))
+		i--
+		dAtA[i] = 0x10
+		i--
+		dAtA[i] = 0xa8
+	}
 	if m.DismissedFailures != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DismissedFailures))
 		i--
@@ -7050,6 +7057,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.DismissedFailures != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.DismissedFailures))
 	}
+	if m.RunsRepairedUntil != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RunsRepairedUntil))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -13048,6 +13058,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.DismissedFailures |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 261:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RunsRepairedUntil", wireType)
+			}
+			m.RunsRepairedUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RunsRepairedUntil |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
