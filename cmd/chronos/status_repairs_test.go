@@ -45,11 +45,19 @@ func TestRepairsOfAnOutageWorkAsPrinted(t *testing.T) {
 			if command == "" {
 				s.T.Fatalf("the repair %q lacks %s", repair, verb)
 			}
-			w.want(exitDone, strings.Fields(command)[1:]...)
+			w.want(exitDone, shellWords(command)[1:]...)
 			s.Pass(time.Second)
 			if found := w.statusFindings(); len(found) != row.remain {
 				s.T.Errorf("after %s: %+v", command, found)
 			}
 		})
 	}
+}
+
+// shellWords splits a command line whose words may be in single quotes.
+func shellWords(line string) (words []string) {
+	for _, word := range regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1) {
+		words = append(words, strings.Trim(word, "'"))
+	}
+	return words
 }

@@ -34,26 +34,16 @@ func (l *look) checkEnded(x *execution) {
 // needsEachRun reports whether a later run does not make up for a due time.
 func (j *job) needsEachRun() bool { return j.def.Misfire == store.Misfire_MISFIRE_ALL }
 
-// onlyLastRunCounts reports whether a success of the job repairs its earlier runs. The success of an item, or that on
-// another node, says nothing about them.
-func (l *look) onlyLastRunCounts(j *job) bool {
-	if !j.isScheduled() || j.needsEachRun() || j.def.EveryNode || j.def.Parallel > 0 || j.state.GroupSchedules > 0 {
-		return false
-	}
-	if j.endsWithItem == nil {
-		isItem := slices.ContainsFunc(j.state.NewestSuccesses, func(key string) bool {
-			x := l.execution(j, key)
-			return x != nil && !x.isPlainRun()
-		})
-		j.endsWithItem = &isItem
-	}
-	return !*j.endsWithItem
+// runsRepairEachOther reports whether a successful run makes up for the job's earlier runs. A success on another node
+// does not, and with Parallel a trigger may be an item even without a payload.
+func (j *job) runsRepairEachOther() bool {
+	return j.isScheduled() && !j.needsEachRun() && !j.def.EveryNode && j.def.Parallel == 0 && j.state.GroupSchedules == 0
 }
 
-// isPlainRun reports whether an execution does the same work as each run of its job's schedule. A success loses its
-// payload, so it counts as a run unless it has a group.
-func (x *execution) isPlainRun() bool {
-	return x.Group == "" && !x.HasPayload && x.Origin != store.Origin_ORIGIN_BACKFILL
+// onlyLastRunCounts reports whether the job's failures in a row tell if a run needs a repair. They do not after the success
+// of an item has reset them.
+func (j *job) onlyLastRunCounts() bool {
+	return j.runsRepairEachOther() && j.state.RunsRepairedUntil == 0
 }
 
 func (l *look) checkFailure(x *execution) {
@@ -66,9 +56,10 @@ func (l *look) checkFailure(x *execution) {
 	case g.GetLastResult() == x.key:
 		l.add(l.lastRunFailed(j.subject(x.Group), x.EndedAt, x))
 	case g.GetLastResult() != "" && !j.needsEachRun(): // the group has run again
-	case x.isPlainRun() && l.onlyLastRunCounts(j): // checkLastRun decides
+	case store.IsPlainRun(x.Execution) && j.onlyLastRunCounts(): // checkLastRun decides
+	case store.IsPlainRun(x.Execution) && j.runsRepairEachOther() && x.EndedAt <= j.state.RunsRepairedUntil:
 	default:
-		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && l.isMaskedLastRun(j, x.Due) {
+		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && j.isMaskedLastRun(x.Due) {
 			l.setLastFailedRun(j, x.EndedAt, x)
 		}
 		if !l.hasLasted(x.EndedAt, recentFor) {
@@ -78,8 +69,8 @@ func (l *look) checkFailure(x *execution) {
 }
 
 // isMaskedLastRun reports whether a due time is the newest of a job whose state does not say how its last run has ended.
-func (l *look) isMaskedLastRun(j *job, due int64) bool {
-	return j.isScheduled() && due == j.state.LastDue && !l.onlyLastRunCounts(j)
+func (j *job) isMaskedLastRun(due int64) bool {
+	return j.isScheduled() && due == j.state.LastDue && !j.onlyLastRunCounts()
 }
 
 // checkLastRun notes that the last run of a job with a schedule or Job.Follow has failed, however long ago.
@@ -137,6 +128,7 @@ func (f *Finding) setFailure(x *execution) {
 	if x != nil {
 		f.Subject.Execution = x.id()
 		f.Error = errorOf(x.Execution)
+		f.pattern = ledger.PatternOf(x.Execution)
 	}
 }
 
@@ -152,7 +144,7 @@ func (l *look) checkFailed(j *job) {
 		l.add(last)
 	} else if t.count > 0 {
 		l.add(&Finding{
-			Code: Failing, Severity: criticalIf(last != nil || !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first), Error: t.error,
+			Code: Failing, Severity: criticalIf(last != nil || !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern,
 			Text:   sentence("%s of job %s failed%s", l.amount(t, "execution"), j.id, l.when(t)),
 			Repair: "fix the cause, then: chronos redrive " + j.id + " --all" + orDismiss(t.subject, ""),
 		})
@@ -253,7 +245,7 @@ func (l *look) checkDropped(j *job) {
 
 func (l *look) isJudgedByLastRun(p store.Position) bool {
 	j := l.job(p.Job())
-	return j == nil || (isOfSchedule(p) && l.onlyLastRunCounts(j))
+	return j == nil || (isOfSchedule(p) && j.onlyLastRunCounts())
 }
 
 func (l *look) isHarmlessSkip(p store.Position) bool {
@@ -266,7 +258,7 @@ func (l *look) isNoLastRun(p store.Position) bool {
 		return true
 	}
 	j := l.job(p.Job())
-	return j == nil || (j.state.GroupSchedules == 0 && !l.isMaskedLastRun(j, p.Due()))
+	return j == nil || (j.state.GroupSchedules == 0 && !j.isMaskedLastRun(p.Due()))
 }
 
 func isOfSchedule(p store.Position) bool {

@@ -33,6 +33,7 @@ type Finding struct {
 	ofWholeJob   bool   // it can explain the findings of all groups of its job
 	isRetried    bool   // its execution is one of those that AttemptsFailing counts
 	isWidespread bool   // it stands for many jobs or groups of its kind
+	pattern      string // of Error, as Query.ErrorGroup takes it
 	shared       string // names a cause that several jobs may have in common, such as a concurrency key
 	heldKey      string // the concurrency key of which its execution keeps a slot
 }

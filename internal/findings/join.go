@@ -1,11 +1,14 @@
 package findings
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
-// ofHandler has the codes that probably have one cause if many jobs or groups of a kind have them.
+// ofHandler has the codes that probably have one cause if many jobs or groups of a kind have them with the same error.
 var ofHandler = []Code{Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing, Overdue}
 
 // cause identifies a finding after joinShared.
@@ -20,7 +23,23 @@ func (f *Finding) cause() identity {
 }
 
 func (f *Finding) causeInKind() identity {
-	return identity{code: f.Code, kind: f.Subject.Kind, shared: "kind"}
+	return identity{code: f.Code, kind: f.Subject.Kind, shared: "error " + f.pattern}
+}
+
+// unifyPatterns gives the same pattern to errors that differ only in a name, such as that of their group or job.
+func unifyPatterns(found []*Finding) {
+	var samples []ledger.Sample
+	seen := map[string]bool{"": true}
+	for _, f := range found {
+		if !seen[f.pattern] {
+			seen[f.pattern] = true
+			samples = append(samples, ledger.Sample{Pattern: f.pattern, Group: cmp.Or(f.Subject.Group, f.Subject.Job)})
+		}
+	}
+	templates := ledger.Templates(samples)
+	for _, f := range found {
+		f.pattern = cmp.Or(templates[f.pattern], f.pattern)
+	}
 }
 
 // joinShared makes one finding of those with the same cause. It keeps their order, and does not change them.
@@ -81,7 +100,7 @@ func countJobs(found []*Finding) int {
 	return len(jobs)
 }
 
-// repairOfAll returns the repair of several findings with one code and kind.
+// repairOfAll returns the repair of several findings with one code, kind and pattern.
 func repairOfAll(alike []*Finding) string {
 	first := alike[0]
 	kind := "--kind " + shellWord(first.Subject.Kind)
@@ -93,7 +112,7 @@ func repairOfAll(alike []*Finding) string {
 	case first.Code == Failing && first.Subject.Execution != "":
 		// The time spares older failures, for which later runs have made up.
 		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.Since.Compare(b.Since) })
-		all += " --all --since " + oldest.Since.Format(time.RFC3339)
+		all += " --all --since " + oldest.Since.Format(time.RFC3339) + " --error " + shellWord(first.pattern)
 		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
 	case first.Code == AttemptsFailing || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"

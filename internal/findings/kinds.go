@@ -60,7 +60,7 @@ func (l *look) growth(k *kind) float64 {
 		k.growth = &growth
 	}
 	if *k.growth != 0 {
-		l.hasLasted(l.now, time.Minute) // the pace changes as time passes
+		l.lookAgainAt(l.now + int64(time.Minute)) // the pace changes as time passes
 	}
 	return *k.growth
 }

@@ -54,7 +54,7 @@ const (
 
 	rememberedMax = 1_000 // entries of a list
 	neighborsRead = 20    // executions of one job, for its history or for what it waits for
-	separateMax   = 5     // findings with one code and kind; more become one
+	separateMax   = 5     // findings with one code, kind and error; more become one
 	shownMax      = 10    // findings with one code, besides the first of each kind
 	errorBytesMax = 1024
 )

@@ -59,6 +59,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		l.checkPace(k)
 	}
 	l.checkRun()
+	unifyPatterns(l.found)
 	l.trimBookmarks()
 	if l.hasOverflowed && !l.followsFlood() {
 		l.finder.floodAt = l.now
@@ -71,10 +72,15 @@ func (l *look) age(since int64) time.Duration { return time.Duration(l.now - sin
 // hasLasted reports whether d has passed since a time. If not, it notes when the log has to look again.
 func (l *look) hasLasted(since int64, d time.Duration) bool {
 	at := since + int64(d)
+	l.lookAgainAt(at)
+	return at <= l.now
+}
+
+// lookAgainAt notes a time at which a rule may decide otherwise, unless it has passed.
+func (l *look) lookAgainAt(at int64) {
 	if at > l.now && (l.nextChange == 0 || at < l.nextChange) {
 		l.nextChange = at
 	}
-	return at <= l.now
 }
 
 // add adds a finding. Of several with one identity, it keeps the oldest, and counts the executions of the others.
@@ -120,8 +126,7 @@ type job struct {
 	waits             bool           // due work has waited long for capacity
 
 	longRunning, retrying, failed, dropped, leftOut tally
-	failedSinceSuccess                              int   // attempts of the executions in retrying
-	endsWithItem                                    *bool // its newest success is that of an item; nil until it is needed
+	failedSinceSuccess                              int // attempts of the executions in retrying
 	lastFailedRun                                   *Finding
 }
 
@@ -234,6 +239,7 @@ type tally struct {
 	// These describe the execution of the time last.
 	subject Subject
 	error   string
+	pattern string
 	reason  store.Reason
 	status  store.Status
 	isItem  bool
@@ -252,6 +258,7 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.subject = x.subject()
 		t.subject.Group = "" // the finding is about the job
 		t.error = errorOf(x.Execution)
+		t.pattern = ledger.PatternOf(x.Execution)
 		t.reason = x.Reason
 		t.status = x.Status
 		t.isItem = x.Origin == store.Origin_ORIGIN_TRIGGER

@@ -37,11 +37,13 @@ func (l *look) checkRetries(x *execution) {
 	}
 	keepsFailing := x.setbacks() >= stubbornFailures || (isLonely && x.setbacks() >= lonelyFailures)
 	if keepsFailing && l.hasLasted(since, keepsFailingAfter) {
-		l.add(&Finding{
-			Code: AttemptsFailing, Severity: Warning, Subject: x.subject(), Since: timeOf(since), Error: errorOf(x.Execution), heldKey: x.Slot,
+		f := &Finding{
+			Code: AttemptsFailing, Severity: Warning, Subject: x.subject(), Since: timeOf(since), heldKey: x.Slot,
 			Text:   sentence("an execution of %s has failed %d times in %s, and is still retried", x.owner(), x.setbacks(), span(l.age(since))),
 			Repair: x.retryAdvice(),
-		})
+		}
+		f.setFailure(x)
+		l.add(f)
 	}
 }
 
@@ -63,7 +65,7 @@ func (l *look) checkOutage(j *job) {
 		return
 	}
 	l.replace(&Finding{
-		Code: AttemptsFailing, Severity: Critical, Subject: t.subject, Since: timeOf(t.first), Error: t.error, ofWholeJob: true,
+		Code: AttemptsFailing, Severity: Critical, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern, ofWholeJob: true,
 		Text:   sentence("%s, with %s waiting for a retry", problem, l.amount(t, "execution")),
 		Repair: "fix the cause, then: chronos retry " + j.id + " --all",
 	})

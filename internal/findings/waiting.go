@@ -108,10 +108,12 @@ func (l *look) checkLine(x, first *execution) {
 	j.kind.isExplained = true
 	waited := fmt.Sprintf("executions of %s have waited for %s", x.owner(), span(l.age(first.ReadyAt)))
 	if x.setbacks() > 0 && l.hasLasted(cmp.Or(x.FirstStart, x.ReadyAt), outageAfter) {
-		l.add(&Finding{
-			Code: Blocked, Severity: Critical, Subject: x.subject(), Since: timeOf(first.ReadyAt), Error: errorOf(x.Execution), heldKey: x.Slot,
+		f := &Finding{
+			Code: Blocked, Severity: Critical, Subject: x.subject(), Since: timeOf(first.ReadyAt), heldKey: x.Slot,
 			Text: sentence("%s behind one that fails", waited), Repair: x.retryAdvice(), isRetried: true,
-		})
+		}
+		f.setFailure(x)
+		l.add(f)
 		return
 	}
 	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
@@ -172,7 +174,7 @@ func (l *look) checkRest(x *execution) {
 	f := &Finding{Code: ScheduleBlocked, Severity: Critical, Subject: x.subject(), Since: timeOf(since), heldKey: x.Slot}
 	if x.setbacks() > 0 {
 		f.Code = AttemptsFailing
-		f.Error = errorOf(x.Execution)
+		f.setFailure(x)
 		f.Text = sentence("an execution of %s has failed %s, and keeps its schedule from running while it waits for a retry", x.owner(), plural(x.setbacks(), "time"))
 		f.Repair = x.retryAdvice()
 	} else {

@@ -101,6 +101,29 @@ func TestEachNodeOfAClusterHasTheVerdict(t *testing.T) {
 	})
 }
 
+func TestDismissalOnAFollowerReachesEachNode(t *testing.T) {
+	t.Parallel()
+	names := []string{"a", "b", "c"}
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Start(names...)
+		leader := f.LeaderNode()
+		follower := f.Nodes[names[slices.IndexFunc(names, func(name string) bool { return f.Nodes[name] != leader })]]
+		if err := leader.Handle("fail", rig.Fail); err != nil {
+			t.Fatal(err)
+		}
+		f.MustPut(chronos.Job{ID: "mail", Handler: "fail", Schedule: chronos.At(time.Now().Add(time.Second))})
+		time.Sleep(5 * time.Second)
+		want(t, follower, "failing mail")
+		if n, err := follower.DismissAll(t.Context(), chronos.Query{Job: "mail"}); n != 1 || err != nil {
+			t.Errorf("%d were dismissed: %v", n, err)
+		}
+		time.Sleep(time.Second)
+		for _, name := range names {
+			want(t, f.Nodes[name])
+		}
+	})
+}
+
 func TestFullDiskIsOneFinding(t *testing.T) {
 	t.Parallel()
 	full := rig.FullDisks(t)

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -62,5 +63,27 @@ func TestManyGroupsAreJoinedAndFewJobsAreNot(t *testing.T) {
 		if !strings.Contains(f.Text, "19 other groups") || !strings.Contains(f.Repair, "redrive digest --all") {
 			t.Errorf("the finding is %+v", f)
 		}
+	})
+}
+
+func TestOutageHidesNoSecondCause(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if x.Job == "zoe" {
+				return rig.ErrBoom
+			}
+			return fmt.Errorf("no mailbox for %s", x.Job)
+		})
+		for id := range strings.FieldsSeq("ann bob cy dan eve flo zoe") {
+			s.MustPut(chronos.Job{ID: id, Schedule: afterMidnight})
+		}
+		s.Pass(20 * time.Minute)
+		const pattern = "no mailbox for @name"
+		if f := want(s.T, s.Scheduler, "failing ann", "failing zoe")[0]; !strings.HasSuffix(f.Repair, " --error '"+pattern+"'") {
+			t.Errorf("the repair is %q", f.Repair)
+		}
+		_, err := s.DismissAll(s.Ctx, chronos.Query{Kind: "h", ErrorGroup: pattern})
+		s.Must(err)
+		want(s.T, s.Scheduler, "failing zoe")
 	})
 }

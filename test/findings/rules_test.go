@@ -191,20 +191,42 @@ func TestFailureOfARemovedJobCounts(t *testing.T) {
 	})
 }
 
+// failFirstRun gives a service a job whose run has failed, and whose next run is two days later.
+func failFirstRun(s *troubles.Service) {
+	s.MustHandle(func(_ context.Context, x chronos.Execution) error {
+		if x.Due.Equal(rig.At("01:00:00")) {
+			return rig.ErrBoom
+		}
+		return nil
+	})
+	s.MustPut(chronos.Job{Schedule: chronos.Cron("0 1 1,3 * *")})
+	s.AdvanceTo("01:10:00")
+}
+
 func TestOnlyARunRepairsARun(t *testing.T) {
-	play(t, func(s *troubles.Service) {
-		s.MustHandle(func(_ context.Context, x chronos.Execution) error {
-			if x.Due.Equal(rig.At("01:00:00")) {
-				return rig.ErrBoom
-			}
-			return nil
+	for name, item := range map[string]chronos.TriggerRequest{"group": {Group: "g"}, "payload": {Payload: []byte("item")}} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(s *troubles.Service) {
+				failFirstRun(s)
+				s.MustTrigger("job", item)
+				s.Pass(time.Minute)
+				s.MustTrigger("job", item)
+				s.Pass(41 * time.Hour)
+				want(s.T, s.Scheduler, "failing job")
+				s.Pass(7 * time.Hour)
+				want(s.T, s.Scheduler)
+			})
 		})
-		s.MustPut(chronos.Job{Schedule: chronos.Cron("0 1 1,3 * *")})
-		s.AdvanceTo("01:10:00")
-		enqueue(s.Node, "job", 1, 1)
-		s.Pass(41 * time.Hour)
-		want(s.T, s.Scheduler, "failing job")
-		s.Pass(7 * time.Hour)
+	}
+}
+
+func TestRunStaysRepairedAfterAnItem(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		failFirstRun(s)
+		for _, group := range []string{"g", "", "g"} { // the second is a run by hand
+			s.MustTrigger("job", chronos.TriggerRequest{Group: group})
+			s.Pass(time.Minute)
+		}
 		want(s.T, s.Scheduler)
 	})
 }
