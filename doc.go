@@ -121,15 +121,15 @@
 //   - [Scheduler.Rollback] brings back a job's version, [Scheduler.Restore] a backup, and [Scheduler.Recover] a
 //     cluster that has lost its majority.
 //
-// [tutorial]: https://github.com/chronos-go/chronos/blob/main/docs/tutorial.md [manual]:
-// https://github.com/chronos-go/chronos/blob/main/README.md#pages [guarantees]:
-// https://github.com/chronos-go/chronos/blob/main/docs/guarantees.md [make effects safe to repeat]:
-// https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#make-effects-safe-to-repeat [chronoshttp]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/chronoshttp [prometheus]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/prometheus [otel]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/otel [chronostest]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/chronostest [chronosclient]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/chronosclient [jobfile]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/jobfile [dispatch]:
-// https://pkg.go.dev/github.com/chronos-go/chronos/dispatch
+// [tutorial]: https://github.com/chronos-go/chronos/blob/main/docs/tutorial.md
+// [manual]: https://github.com/chronos-go/chronos/blob/main/README.md#pages
+// [guarantees]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#guarantees
+// [make effects safe to repeat]: https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#make-effects-safe-to-repeat
+// [chronoshttp]: https://pkg.go.dev/github.com/chronos-go/chronos/chronoshttp
+// [prometheus]: https://pkg.go.dev/github.com/chronos-go/chronos/prometheus
+// [otel]: https://pkg.go.dev/github.com/chronos-go/chronos/otel
+// [chronostest]: https://pkg.go.dev/github.com/chronos-go/chronos/chronostest
+// [chronosclient]: https://pkg.go.dev/github.com/chronos-go/chronos/chronosclient
+// [jobfile]: https://pkg.go.dev/github.com/chronos-go/chronos/jobfile
+// [dispatch]: https://pkg.go.dev/github.com/chronos-go/chronos/dispatch
 package chronos
