@@ -22,6 +22,7 @@ groups:
         for: 5m
         labels: {severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#start-here
           summary: "{{ $value }} findings with the code {{ $labels.code }}: chronos status says what to do"
       - alert: ChronosDown
         expr: |
@@ -41,6 +42,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: >-
             {{ if and $labels.instance $value }}{{ $labels.instance }} has stopped pushing
             {{- else if $labels.instance }}{{ $labels.instance }} is not scraped
@@ -51,6 +53,7 @@ groups:
           and last_over_time(chronos_start_timestamp_seconds[30m]) > time() - 600
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes: read its log, and chronos changes --kind deployed"
       - alert: ChronosJobOverdue
         expr: |
@@ -60,6 +63,7 @@ groups:
           unless on () max(min_over_time(chronos_jobs_overdue[2m])) == 0 # the series of kinds are a scrape behind
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed
           summary: "{{ $value }} jobs{{ with $labels.kind }} of kind {{ . }}{{ end }} have not succeeded in time: chronos jobs --overdue"
       - alert: ChronosJobFailing
         expr: |
@@ -69,6 +73,7 @@ groups:
           ) >= 3
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed
           summary: "a job{{ with $labels.kind }} of kind {{ . }}{{ end }} has failed {{ $value }} times in a row: chronos jobs --failing"
       - alert: ChronosItemsFailed # until they are redriven, dismissed, or 24 hours old
         expr: |
@@ -76,6 +81,7 @@ groups:
           or on () (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items
           summary: "{{ $value }} executions{{ with $labels.kind }} of kind {{ . }}{{ end }} have failed, and were not redriven"
       - alert: ChronosAttemptsFail # retries can hide an outage from the rules above for hours
         expr: |
@@ -101,6 +107,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items
           summary: "most attempts of kind {{ $labels.kind }} fail: chronos retry --all --status pending --dry-run shows the errors"
       - alert: ChronosLate
         expr: |
@@ -127,6 +134,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late
           summary: >-
             {{ if eq $labels.kind $labels.handler }}{{ $value | humanizePercentage }} of first attempts of kind {{ $labels.kind }} begin more than 10 s late
             {{- else }}1% of attempts of kind {{ $labels.kind }} begin more than {{ $value | humanizeDuration }} late{{ end }}
@@ -144,6 +152,7 @@ groups:
           )) > 0
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backfill-missed-runs
           summary: "about {{ $value | humanize }} instants were missed"
       - alert: ChronosQueueOld # not for what a person has paused
         expr: |
@@ -161,6 +170,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck
           summary: >-
             work{{ with $labels.kind }} of kind {{ . }}{{ end }} has waited for {{ $value | humanizeDuration }}
             {{ if eq $labels.waiting "overlap" }}behind another execution
@@ -176,18 +186,21 @@ groups:
           ) > 3600
         labels: {severity: info}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#pause-a-job-or-a-customer
           summary: "somebody has paused work of kind {{ $labels.kind }}, and the oldest has waited for {{ $value | humanizeDuration }}"
       - alert: ChronosNobody
         expr: (max(chronos_queue_length{waiting="nobody"}) or max(last_over_time(chronos_queue_length{waiting="nobody"}[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-job-does-not-run
           summary: "{{ $value }} executions wait for a handler or a label that no node has"
       - alert: ChronosStuck
         expr: (chronos_attempts_stuck or last_over_time(chronos_attempts_stuck[4m]) and on (job, instance) up == 0) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-handler-hangs
           summary: "{{ $value }} handlers on {{ $labels.instance }} ignore their contexts"
       - alert: ChronosNotReady
         expr: |
@@ -197,11 +210,13 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "{{ $labels.instance }} does not accept writes"
       - alert: ChronosStopped
         expr: (chronos_stopped or last_over_time(chronos_stopped[4m])) == 1
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "{{ $labels.instance }} has stopped; Status().Err says why"
       - alert: ChronosNoLeader
         expr: |
@@ -210,6 +225,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum
           summary: "nobody leads: nothing can be committed"
       - alert: ChronosElections
         expr: |
@@ -223,6 +239,7 @@ groups:
           )
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable
           summary: "the term has grown by {{ $value | humanize }} in 15 minutes"
       - alert: ChronosLag
         expr: |
@@ -231,39 +248,46 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its leader"
       - alert: ChronosMemberDown
         expr: (max(chronos_members_down) or max(last_over_time(chronos_members_down[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "{{ $value }} members are not heard of"
       - alert: ChronosNoSpareVoter
         expr: (max(chronos_cluster_warning{kind="no_spare_voter"}) or max(last_over_time(chronos_cluster_warning{kind="no_spare_voter"}[4m]))) == 1
         for: 5m
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "the cluster stops if it loses one more voter: start the missing node, or a new one"
       - alert: ChronosNotPurged
         expr: (chronos_cluster_warning{kind="not_purged"} or last_over_time(chronos_cluster_warning{kind="not_purged"}[4m])) == 1
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#erased-data-stays-on-disk
           summary: "{{ $labels.instance }} cannot remove erased data from its files: chronos status says why"
       - alert: ChronosTwoClusters
         expr: (max(chronos_cluster_warning{kind="other_cluster"}) or max(last_over_time(chronos_cluster_warning{kind="other_cluster"}[4m]))) == 1
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#split-brain
           summary: "two clusters have the same ID, so jobs may run twice: chronos status names the nodes, and says how to keep one"
       - alert: ChronosPortUnreachable
         expr: (max(chronos_cluster_warning{kind="unreachable"}) or max(last_over_time(chronos_cluster_warning{kind="unreachable"}[4m]))) == 1
         for: 2m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable
           summary: "a node is alive, and others cannot connect to it: open the cluster port that chronos status names"
       - alert: ChronosDiffers
         expr: (max(chronos_members_differing) or max(last_over_time(chronos_members_differing[4m]))) > 0
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#diverged-state
           summary: "the state of {{ $value }} members is not the leader's"
       - alert: ChronosDiskFull
         expr: |
@@ -271,6 +295,7 @@ groups:
           or (chronos_disk_free_bytes or last_over_time(chronos_disk_free_bytes[4m])) / (chronos_disk_size_bytes or last_over_time(chronos_disk_size_bytes[4m])) < 0.05
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk
           summary: "the disk of {{ $labels.instance }} is full, or nearly"
       - alert: ChronosBackupOverdue # the age alone would also alert if nothing changes
         expr: |
@@ -279,6 +304,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backups-fail
           summary: "changes have no backup; {{ if $value }}the newest is {{ $value | humanizeDuration }} old{{ else }}none is known{{ end }}"
       - alert: ChronosRestored # for an hour; not for a deployment that restores the last backup of a clean stop
         expr: |
@@ -288,6 +314,7 @@ groups:
           )
         labels: {severity: page}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore
           summary: "a backup was restored that was {{ $value | humanizeDuration }} old; calls may be lost (Status().Restored.RepeatFrom)"
       - alert: ChronosRestoreLeftOut # for an hour
         expr: |
@@ -297,22 +324,26 @@ groups:
           )
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore
           summary: "a restore has recorded {{ $value }} executions as {{ $labels.status }}(restore); see chronos runs --status {{ $labels.status }}"
       - alert: ChronosTrouble
         expr: max(chronos_jobs_in_trouble or last_over_time(chronos_jobs_in_trouble[4m])) > 0 # the leader knows
         for: 2m
         labels: {severity: ticket}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-job-does-not-run
           summary: "{{ $value }} jobs cannot be scheduled (Status().Trouble)"
       - alert: ChronosSeriesTruncated
         expr: (max(chronos_job_series_truncated) or max(last_over_time(chronos_job_series_truncated[4m]))) == 1
         for: 5m
         labels: {severity: info}
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md#metrics-of-jobs
           summary: "there are more jobs than MaxJobs; declared, failing and overdue ones get series first"
       - alert: ChronosJobsWithoutSeries
         expr: (max(chronos_jobs_without_series) or max(last_over_time(chronos_jobs_without_series[4m]))) > 0
         for: 5m
         labels: {severity: info} # the alerts of kinds cover these jobs
         annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md#metrics-of-jobs
           summary: "{{ $value }} declared, failing or overdue jobs have no series"

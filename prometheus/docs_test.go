@@ -163,6 +163,8 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
+const manual = "https://github.com/chronos-go/chronos/blob/main/docs/"
+
 func TestAlerts(t *testing.T) {
 	var file struct {
 		Groups []struct {
@@ -188,8 +190,12 @@ func TestAlerts(t *testing.T) {
 				t.Errorf("rule %+v", r)
 			}
 			exprs[r.Alert] = r.Expr
-			if !strings.Contains(docs, "\n| `"+r.Alert+"` |") {
-				t.Errorf("docs/monitoring.md does not list %s", r.Alert)
+			// TestDocsLinks checks that the link in the row leads to a heading.
+			row := regexp.MustCompile("\n\\| `" + r.Alert + "` \\|.*?\\]\\((.+?#.+?)\\)").FindStringSubmatch(docs)
+			if row == nil {
+				t.Errorf("docs/monitoring.md does not list %s with a link to its repair", r.Alert)
+			} else if got, want := r.Annotations["runbook_url"], manual+row[1]; got != want {
+				t.Errorf("%s has the runbook_url %q, want %q", r.Alert, got, want)
 			}
 		}
 	}

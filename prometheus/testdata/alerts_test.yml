@@ -44,32 +44,32 @@ tests:
         alertname: ChronosJobOverdue
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "1 jobs have not succeeded in time: chronos jobs --overdue"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed", summary: "1 jobs have not succeeded in time: chronos jobs --overdue"}
       - eval_time: 8m
         alertname: ChronosNoLeader
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "nobody leads: nothing can be committed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum", summary: "nobody leads: nothing can be committed"}
       - eval_time: 8m
         alertname: ChronosJobFailing
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "a job has failed 3 times in a row: chronos jobs --failing"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed", summary: "a job has failed 3 times in a row: chronos jobs --failing"}
       - eval_time: 25m
         alertname: ChronosLate
         exp_alerts:
           - exp_labels: {severity: ticket, kind: h, handler: h}
-            exp_annotations: {summary: "5% of first attempts of kind h begin more than 10 s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "5% of first attempts of kind h begin more than 10 s late"}
       - eval_time: 20m
         alertname: ChronosMissed
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "about 15 instants were missed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backfill-missed-runs", summary: "about 15 instants were missed"}
       - eval_time: 8m
         alertname: ChronosDiskFull
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "the disk of a is full, or nearly"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk", summary: "the disk of a is full, or nearly"}
   - interval: 1m # Prometheus 3 writes whole numbers of le with a fraction
     input_series:
       - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="h", le="10.0"}', values: '0+57x30'}
@@ -79,7 +79,7 @@ tests:
         alertname: ChronosLate
         exp_alerts:
           - exp_labels: {severity: ticket, kind: h, handler: h}
-            exp_annotations: {summary: "5% of first attempts of kind h begin more than 10 s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "5% of first attempts of kind h begin more than 10 s late"}
   - interval: 1m # no target has the metrics of Chronos
     input_series:
       - {series: 'up{job="billing", instance="a"}', values: '1x30'}
@@ -88,7 +88,7 @@ tests:
         alertname: ChronosDown
         exp_alerts:
           - exp_labels: {severity: page, job: chronos}
-            exp_annotations: {summary: "the metrics of a node are missing"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready", summary: "the metrics of a node are missing"}
   - interval: 1m
     input_series:
       - {series: 'up{job="chronos", instance="a"}', values: '0x30'}
@@ -97,7 +97,7 @@ tests:
         alertname: ChronosDown
         exp_alerts:
           - exp_labels: {severity: page, job: chronos, instance: a}
-            exp_annotations: {summary: "a is not scraped"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready", summary: "a is not scraped"}
   - interval: 1m # a deployment restores in minute 5 and loses nothing; a crash in minute 15 does; a deployment follows in minute 90
     input_series:
       - {series: 'chronos_restore_timestamp_seconds{instance="a"}', values: '_x5 300x9 900x74 5400x10'}
@@ -112,12 +112,12 @@ tests:
         alertname: ChronosRestored
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "a backup was restored that was 5m 0s old; calls may be lost (Status().Restored.RepeatFrom)"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore", summary: "a backup was restored that was 5m 0s old; calls may be lost (Status().Restored.RepeatFrom)"}
       - eval_time: 70m
         alertname: ChronosRestoreLeftOut
         exp_alerts:
           - exp_labels: {severity: ticket, status: missed}
-            exp_annotations: {summary: "a restore has recorded 7 executions as missed(restore); see chronos runs --status missed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore", summary: "a restore has recorded 7 executions as missed(restore); see chronos runs --status missed"}
       - {eval_time: 76m, alertname: ChronosRestored}
       - {eval_time: 76m, alertname: ChronosRestoreLeftOut}
       - {eval_time: 95m, alertname: ChronosRestored}
@@ -125,7 +125,7 @@ tests:
         alertname: ChronosRestoreLeftOut
         exp_alerts:
           - exp_labels: {severity: ticket, status: missed}
-            exp_annotations: {summary: "a restore has recorded 1 executions as missed(restore); see chronos runs --status missed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore", summary: "a restore has recorded 1 executions as missed(restore); see chronos runs --status missed"}
   - interval: 1m # an old backup is fine until something changes
     input_series:
       - {series: 'chronos_backup_age_seconds{instance="a"}', values: '3600+60x30'}
@@ -136,7 +136,7 @@ tests:
         alertname: ChronosBackupOverdue
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "changes have no backup; the newest is 1h 20m 0s old"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backups-fail", summary: "changes have no backup; the newest is 1h 20m 0s old"}
   - interval: 1m # the store has never worked
     input_series:
       - {series: 'chronos_backup_overdue{instance="a"}', values: '1x30'}
@@ -145,7 +145,7 @@ tests:
         alertname: ChronosBackupOverdue
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "changes have no backup; none is known"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backups-fail", summary: "changes have no backup; none is known"}
   - interval: 1m # a node joins, and the scrape of the leader fails
     input_series:
       - {series: 'chronos_term{instance="a"}', values: '57x20 stale'}
@@ -166,7 +166,7 @@ tests:
         alertname: ChronosDown
         exp_alerts:
           - exp_labels: {severity: page, job: chronos}
-            exp_annotations: {summary: "no instance is scraped"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready", summary: "no instance is scraped"}
   - interval: 1m # the last scrape of a process shows it stopping, and another takes over
     input_series:
       - {series: 'up{job="chronos", instance="a"}', values: '1x2 stale'}
@@ -184,7 +184,7 @@ tests:
         alertname: ChronosMissed
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "about 19 instants were missed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backfill-missed-runs", summary: "about 19 instants were missed"}
       - {eval_time: 38m, alertname: ChronosMissed}
   - interval: 1m # the process after the outage has another name
     input_series:
@@ -195,7 +195,7 @@ tests:
         alertname: ChronosMissed
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "about 2 instants were missed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backfill-missed-runs", summary: "about 2 instants were missed"}
   - interval: 1m # items fail and are redriven; then others fail, which no kind shows yet
     input_series:
       - {series: 'chronos_kind_unrepaired_failures{instance="a", kind="mail"}', values: '0 60 60 0x5'}
@@ -205,13 +205,13 @@ tests:
         alertname: ChronosItemsFailed
         exp_alerts:
           - exp_labels: {severity: ticket, kind: mail}
-            exp_annotations: {summary: "60 executions of kind mail have failed, and were not redriven"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items", summary: "60 executions of kind mail have failed, and were not redriven"}
       - {eval_time: 3m, alertname: ChronosItemsFailed}
       - eval_time: 5m
         alertname: ChronosItemsFailed
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "2 executions have failed, and were not redriven"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items", summary: "2 executions have failed, and were not redriven"}
   - interval: 1m # a mail outage: each rule has one alert, for the kind. The total of overdue jobs is a scrape ahead
     input_series:
       - {series: 'chronos_job_failures_in_a_row{instance="a", job_id="digest-1"}', values: '0 0 3x9'}
@@ -233,17 +233,17 @@ tests:
         alertname: ChronosJobOverdue
         exp_alerts:
           - exp_labels: {severity: page, kind: mail}
-            exp_annotations: {summary: "492 jobs of kind mail have not succeeded in time: chronos jobs --overdue"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed", summary: "492 jobs of kind mail have not succeeded in time: chronos jobs --overdue"}
       - eval_time: 9m
         alertname: ChronosJobFailing
         exp_alerts:
           - exp_labels: {severity: ticket, kind: mail}
-            exp_annotations: {summary: "a job of kind mail has failed 3 times in a row: chronos jobs --failing"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed", summary: "a job of kind mail has failed 3 times in a row: chronos jobs --failing"}
       - eval_time: 9m
         alertname: ChronosItemsFailed
         exp_alerts:
           - exp_labels: {severity: ticket, kind: mail}
-            exp_annotations: {summary: "1476 executions of kind mail have failed, and were not redriven"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items", summary: "1476 executions of kind mail have failed, and were not redriven"}
   - interval: 1m # a poisoned item blocks a group, a failure has paused another, and a person a third
     input_series:
       - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="overlap"}', values: '0+60x70'}
@@ -258,15 +258,15 @@ tests:
         alertname: ChronosQueueOld
         exp_alerts:
           - exp_labels: {severity: ticket, kind: book, waiting: overlap}
-            exp_annotations: {summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
           - exp_labels: {severity: ticket, kind: bill, waiting: failure}
-            exp_annotations: {summary: "work of kind bill has waited for 11m 0s in a pause that a failure has caused: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work of kind bill has waited for 11m 0s in a pause that a failure has caused: chronos status"}
       - {eval_time: 60m, alertname: ChronosPauseHolds}
       - eval_time: 61m
         alertname: ChronosPauseHolds
         exp_alerts:
           - exp_labels: {severity: info, kind: mail}
-            exp_annotations: {summary: "somebody has paused work of kind mail, and the oldest has waited for 1h 1m 0s"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#pause-a-job-or-a-customer", summary: "somebody has paused work of kind mail, and the oldest has waited for 1h 1m 0s"}
   - interval: 1m # below feature level 6, kinds have no series for capacity and keys
     input_series:
       - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="overlap"}', values: '0+60x20'}
@@ -278,11 +278,11 @@ tests:
         alertname: ChronosQueueOld
         exp_alerts:
           - exp_labels: {severity: ticket, kind: book, waiting: overlap}
-            exp_annotations: {summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
           - exp_labels: {severity: ticket, waiting: room}
-            exp_annotations: {summary: "work has waited for 11m 0s for capacity: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work has waited for 11m 0s for capacity: chronos status"}
           - exp_labels: {severity: ticket, waiting: key}
-            exp_annotations: {summary: "work has waited for 11m 0s at a concurrency key: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work has waited for 11m 0s at a concurrency key: chronos status"}
   - interval: 1m # no node has the handler; later one has, and takes work of a higher priority first
     input_series:
       - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="room"}', values: '0+60x30'}
@@ -294,7 +294,7 @@ tests:
         alertname: ChronosQueueOld
         exp_alerts:
           - exp_labels: {severity: ticket, kind: book, waiting: room}
-            exp_annotations: {summary: "work of kind book has waited for 30m 0s for capacity: chronos status"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-queue-is-stuck", summary: "work of kind book has waited for 30m 0s for capacity: chronos status"}
   - interval: 1m # a few late exports among many punctual mails, and one slow host of webhooks, which has a series from minute 20 on
     input_series:
       - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="mail", le="10"}', values: '0+6000x30'}
@@ -310,16 +310,16 @@ tests:
         alertname: ChronosLate
         exp_alerts:
           - exp_labels: {severity: ticket, kind: export, handler: export}
-            exp_annotations: {summary: "100% of first attempts of kind export begin more than 10 s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "100% of first attempts of kind export begin more than 10 s late"}
           - exp_labels: {severity: ticket, kind: webhook, handler: webhook}
-            exp_annotations: {summary: "50% of first attempts of kind webhook begin more than 10 s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "50% of first attempts of kind webhook begin more than 10 s late"}
       - eval_time: 28m
         alertname: ChronosLate
         exp_alerts:
           - exp_labels: {severity: ticket, kind: export, handler: export}
-            exp_annotations: {summary: "100% of first attempts of kind export begin more than 10 s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "100% of first attempts of kind export begin more than 10 s late"}
           - exp_labels: {severity: ticket, kind: "webhook:crm.example", handler: webhook}
-            exp_annotations: {summary: "1% of attempts of kind webhook:crm.example begin more than 4m 0s late"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#jobs-start-late", summary: "1% of attempts of kind webhook:crm.example begin more than 4m 0s late"}
   - interval: 1m # a crashes every other minute, and stays up from minute 20 on; b is deployed, rolled back and deployed
     input_series:
       - {series: 'chronos_start_timestamp_seconds{job="chronos", instance="a"}', values: '0x9 600 stale 720 stale 840 stale 960 stale 1080 stale 1200x20'}
@@ -330,7 +330,7 @@ tests:
         alertname: ChronosRestarting
         exp_alerts:
           - exp_labels: {severity: page, job: chronos, instance: a}
-            exp_annotations: {summary: "a has restarted 5 times in 30 minutes: read its log, and chronos changes --kind deployed"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready", summary: "a has restarted 5 times in 30 minutes: read its log, and chronos changes --kind deployed"}
       - {eval_time: 31m, alertname: ChronosRestarting}
   - interval: 1m # from minute 20 on, mails fail and wait for their retries; one export fails again and again
     input_series:
@@ -344,7 +344,7 @@ tests:
         alertname: ChronosAttemptsFail
         exp_alerts:
           - exp_labels: {severity: ticket, kind: mail, handler: mail}
-            exp_annotations: {summary: "most attempts of kind mail fail: chronos retry --all --status pending --dry-run shows the errors"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items", summary: "most attempts of kind mail fail: chronos retry --all --status pending --dry-run shows the errors"}
   - interval: 1m # a rollout and its rollback move the leader six times; b gets new names. Later, the network is bad
     input_series:
       - {series: 'chronos_term{instance="a"}', values: '7x19 8 9 10 11 12 13x25 17x5'}
@@ -359,7 +359,7 @@ tests:
         alertname: ChronosElections
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "the term has grown by 4 in 15 minutes"}
+            exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable", summary: "the term has grown by 4 in 15 minutes"}
   - interval: 1m # a has had a bad night, and is deployed in minute 40. Its new process has no attempt yet, so it lacks those series
     input_series:
       - {series: 'up{job="chronos", instance="a"}', values: '1x39 0 1x20'}
