@@ -48,7 +48,8 @@ func (s *Scheduler) backupOwnState(ctx context.Context, w io.Writer) error {
 	if err := s.node.Err(); err != nil { // a node that has stopped itself may have a wrong state
 		return errs.Translate(err)
 	}
-	s.log.Warn("chronos: writing a backup without a leader; it lacks the writes that have not reached this node")
+	s.log.Warn("chronos: writing a backup without a leader; it lacks the writes that have not reached this node",
+		"advice", "do not let this backup replace another one")
 	head := &store.Backup{At: time.Now().UnixNano()}
 	content := s.wholeLogState(ctx)
 	defer content.Release()
@@ -476,7 +477,8 @@ func (s *Scheduler) closeAsLastNode() {
 		return
 	}
 	s.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
-		"node", s.options.Node, "path", s.options.Dir)
+		"node", s.options.Node, "path", s.options.Dir,
+		"advice", "if no other node runs, start a node with this directory, or restore a backup")
 }
 
 // writeLastBackup writes a backup within the time of the stop, if something has changed. If that backup was

@@ -514,7 +514,8 @@ func (s *Scheduler) recordRecovery(ctx context.Context, plan raftfsm.RecoveryPla
 	barrier := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
 	_, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return barrier, nil }})
 	if err != nil {
-		s.log.Warn("chronos: the recovery may be missing in the changes; repeat it to record it", "error", err)
+		s.log.Warn("chronos: the recovery may be missing in the changes; repeat it to record it", "error", err,
+			"advice", "the recovery is done; to add it to the audit log, repeat chronos recover with the same --confirm")
 	}
 }
 
@@ -544,9 +545,11 @@ func (s *Scheduler) continueBackups(ctx context.Context) {
 	defer cancel()
 	name, err := s.backups.AdoptNewest(ctx, s.options.Cluster.ID)
 	if err != nil {
-		s.log.Error("chronos: cannot continue the backups after the recovery; when the store works, repeat it with the same confirmation", "error", err)
+		s.log.Error("chronos: cannot continue the backups after the recovery; when the store works, repeat it with the same confirmation", "error", err,
+			"advice", "repair the backup store, then repeat chronos recover with the same --confirm")
 	} else if name != "" {
-		s.log.Warn("chronos: the newest backup has writes that the recovery has lost; copy it within an hour if you need them", "name", name)
+		s.log.Warn("chronos: the newest backup has writes that the recovery has lost; copy it within an hour if you need them", "name", name,
+			"advice", "copy the named file out of the backup store; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum")
 	}
 }
 

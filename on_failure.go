@@ -45,7 +45,8 @@ func (s *Scheduler) reportUnseenFailure(job, exec string, record *store.Executio
 func (s *Scheduler) callOnFailure(x Execution, last Attempt) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.log.Error("chronos: OnFailure panicked", "job", x.Job, "execution", x.ID, "panic", fmt.Sprint(p))
+			s.log.Error("chronos: OnFailure panicked", "job", x.Job, "execution", x.ID, "panic", fmt.Sprint(p),
+				"advice", "correct the function in Options.OnFailure")
 		}
 	}()
 	s.options.OnFailure(x, last)

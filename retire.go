@@ -208,7 +208,8 @@ func (s *Scheduler) checkRetiring(ctx context.Context, id string) {
 	case job.gone:
 		s.retiring.forgetJob(id)
 	case s.retiring.setStuck(id, job.stuck != ""):
-		s.log.Warn("chronos: a job that is no longer declared cannot finish", "job", id, "reason", job.stuck)
+		s.log.Warn("chronos: a job that is no longer declared cannot finish", "job", id, "reason", job.stuck,
+			"advice", "finish or drop its work, as reason says")
 	}
 }
 
@@ -315,7 +316,8 @@ func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob
 		return false, nil
 	}
 	if err == nil && store.Unfinished(job.State) > 0 {
-		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler)
+		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler,
+			"advice", "if you still need the job, declare it again with its handler")
 	}
 	return err == nil, err
 }

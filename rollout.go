@@ -307,7 +307,8 @@ func (r *definingRun) declare() error {
 	}
 	if o := &r.s.options; all.HighestRevision() > o.Revision && !r.declared {
 		r.s.log.Warn("chronos: a live node has declared a higher revision; its definitions apply to the jobs that both have",
-			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision())
+			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision(),
+			"advice", "stop this node if its release is the old one; otherwise raise its revision")
 	}
 	r.declared = true
 	r.looked = true
@@ -402,7 +403,8 @@ func (r *definingRun) declareLate() error {
 	for _, d := range bad {
 		if !r.logged[d] {
 			r.logged[d] = true
-			s.log.Error("chronos: a call of Func or Define has a mistake, so its job is not declared", "error", l.errorOf(d))
+			s.log.Error("chronos: a call of Func or Define has a mistake, so its job is not declared", "error", l.errorOf(d),
+				"advice", "correct the call that the error names; the other jobs run")
 		}
 	}
 	var ids []string
@@ -619,7 +621,8 @@ func (ro *rollout) declareRevision(ctx context.Context, d *declaration) (Declare
 	out := d.report(nil)
 	if higherRevision > 0 {
 		ro.s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
-			append(d.logAttrs(), "higher_revision", higherRevision)...)
+			append(d.logAttrs(), "higher_revision", higherRevision,
+				"advice", "stop this node if its release is the old one; otherwise raise its revision")...)
 		out = Declared{HigherRevision: higherRevision}
 	}
 	ro.s.background.Go(remembered.watchForRollback)

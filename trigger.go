@@ -479,7 +479,8 @@ func (r *startRuns) runAll(ctx context.Context) {
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		r.s.log.Warn("chronos: not all jobs with RunAtStart were triggered", "error", err)
+		r.s.log.Warn("chronos: not all jobs with RunAtStart were triggered", "error", err,
+			"advice", "trigger the jobs that cannot wait for their next due time")
 	}
 }
 

@@ -123,7 +123,8 @@ func (s *Scheduler) checkScheduleDialect(j *Job, old planner.StoredJob) error {
 	}
 	if s.schedules.FirstWarning(text) {
 		for _, reason := range warnings {
-			s.log.Warn("chronos: schedule may not say what was meant", "job", j.ID, "schedule", text, "reason", reason)
+			s.log.Warn("chronos: schedule may not say what was meant", "job", j.ID, "schedule", text, "reason", reason,
+				"advice", "check its due times with chronos next, and correct the schedule if needed")
 		}
 	}
 	return nil

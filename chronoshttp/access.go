@@ -110,7 +110,8 @@ type Access struct {
 // name of the caller, or the answer that refuses the request.
 func (h *Handler) authorize(r *http.Request, a Access) (string, *problem) {
 	if h.config.Authorize == nil {
-		h.log.Warn("chronoshttp: everything is refused, because Config.Authorize is not set")
+		h.log.Warn("chronoshttp: everything is refused, because Config.Authorize is not set",
+			"advice", "set Config.Authorize; see https://github.com/chronos-go/chronos/blob/main/docs/http.md#access")
 		return "", &problem{Status: http.StatusForbidden, Code: codeForbidden,
 			Detail: "nobody has access yet: the program has to set Config.Authorize of chronoshttp, a function that says who may do what"}
 	}

@@ -41,7 +41,8 @@ func sendBackup(c *call) error {
 	w := &backupWriter{w: c.w, control: http.NewResponseController(c.w)}
 	err = write(c.ctx, w)
 	if err != nil && w.begun {
-		c.h.log.Warn("chronoshttp: backup ended early; ending the connection", "error", err)
+		c.h.log.Warn("chronoshttp: backup ended early; ending the connection", "error", err,
+			"advice", "discard the partial download, and request the backup again")
 		panic(http.ErrAbortHandler) // so that the caller does not take it for complete
 	}
 	if err != nil {

@@ -37,7 +37,8 @@ func listBackups(c *call) error {
 	defer cancel()
 	files, err := backups.List(ctx, store)
 	if err != nil { // the caller does not get its text, which a user's store may fill with a signed URL
-		c.h.log.Warn("chronoshttp: cannot list the backups", "error", err)
+		c.h.log.Warn("chronoshttp: cannot list the backups", "error", err,
+			"advice", "check the address, credentials and permissions of the backup store")
 		return problem{Status: http.StatusBadGateway, Code: codeStoreFailed, Detail: "the store of the backups cannot be listed; the program's log says why"}
 	}
 	out := storedBackupsJSON{Items: []storedBackupJSON{}}

@@ -231,7 +231,8 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	p := problemOf(err)
 	if p.Status >= http.StatusInternalServerError && p.Code != codeNoStreaming { // that one is logged once
-		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err,
+			"advice", "if this repeats, run chronos status against this node")
 	}
 	h.sendProblem(w, r, p)
 }

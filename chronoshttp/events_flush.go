@@ -25,7 +25,8 @@ func blocksFlush(w http.ResponseWriter) http.ResponseWriter {
 func (h *Handler) cannotStream(w http.ResponseWriter) problem {
 	h.warnedOfFlush.Do(func() {
 		h.log.Warn("chronoshttp: cannot stream events, because the ResponseWriter of a middleware cannot flush; the dashboard polls",
-			"writer", fmt.Sprintf("%T", w), "reason", "it needs the method Unwrap() http.ResponseWriter, or Flush()")
+			"writer", fmt.Sprintf("%T", w), "reason", "it needs the method Unwrap() http.ResponseWriter, or Flush()",
+			"advice", "add that method to the middleware's ResponseWriter; see https://github.com/chronos-go/chronos/blob/main/docs/http.md#behind-a-proxy")
 	})
 	return problem{Status: http.StatusNotImplemented, Code: codeNoStreaming,
 		Detail: "the server cannot stream events: the ResponseWriter of a middleware has neither Flush nor Unwrap; its log names the type"}

@@ -208,7 +208,8 @@ func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem)
 	}
 	b, err := json.Marshal(p)
 	if err != nil { // a problem has only texts
-		h.log.Error("chronoshttp: problem", "error", err)
+		h.log.Error("chronoshttp: problem", "error", err,
+			"advice", "if this repeats, run chronos status against this node")
 	}
 	header.Set("Content-Length", strconv.Itoa(len(b)))
 	w.WriteHeader(p.Status)

@@ -54,7 +54,8 @@ func (d *Dispatcher) callAfterAttempt(a *Attempt, result *Result) {
 func (d *Dispatcher) callLoggingPanic(a *Attempt, fn func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			d.log.Error("chronos: Around panicked; the attempt continues", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
+			d.log.Error("chronos: Around panicked; the attempt continues", append(a.logAttrs(), "panic", fmt.Sprint(p),
+				"advice", "correct the function in Options.Around")...)
 		}
 	}()
 	fn()

@@ -99,7 +99,8 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 	}
 	// The process may be killed before Grace has passed. Then this is the only report.
 	if err := d.errUnfinished(); err != nil {
-		d.log.Warn("chronos: handlers have not returned since their contexts ended; waiting at most this long", "duration", d.cfg.Grace, "error", err)
+		d.log.Warn("chronos: handlers have not returned since their contexts ended; waiting at most this long", "duration", d.cfg.Grace, "error", err,
+			"advice", "pass the handler's context to everything that the handler calls")
 	}
 	select {
 	case <-idle:

@@ -166,7 +166,8 @@ func (d *Dispatcher) logDelayed(since time.Time) {
 	case since.IsZero():
 		d.processorsBusy.End(d.log, "chronos: due attempts start without delay again")
 	case time.Since(since) >= delayedLong:
-		d.processorsBusy.Warn(d.log, "chronos: all processors are busy; starting due attempts as handlers return")
+		d.processorsBusy.Warn(d.log, "chronos: all processors are busy; starting due attempts as handlers return",
+			"advice", "add processors or nodes, or spread the due times with Jitter")
 	}
 }
 

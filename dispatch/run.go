@@ -236,7 +236,8 @@ func (d *Dispatcher) abandon(a *Attempt) {
 		return
 	}
 	if revoked {
-		d.log.Warn("chronos: handler did not return after its attempt was revoked; freeing its slot", a.logAttrs()...)
+		d.log.Warn("chronos: handler did not return after its attempt was revoked; freeing its slot",
+			append(a.logAttrs(), "advice", "pass the handler's context to everything that the handler calls")...)
 	}
 	d.callAfterAndReport(a, stuckResult(a, d.cfg.Grace))
 }
@@ -253,7 +254,8 @@ func (d *Dispatcher) callAfterAndReport(a *Attempt, res *Result) {
 	report := func() { once.Do(func() { d.reportUnlessRevoked(a, res) }) }
 	defer report() // even if a function of Config.Around calls runtime.Goexit
 	graceTimer := time.AfterFunc(d.cfg.Grace, func() {
-		d.log.Error("chronos: Around did not return after an attempt; reporting the attempt without it", a.logAttrs()...)
+		d.log.Error("chronos: Around did not return after an attempt; reporting the attempt without it",
+			append(a.logAttrs(), "advice", "correct the function in Options.Around")...)
 		report()
 	})
 	defer graceTimer.Stop()
@@ -275,7 +277,8 @@ func (d *Dispatcher) callReport(a *Attempt, res *Result) {
 	defer d.removeEnded(a, res)
 	defer func() {
 		if p := recover(); p != nil {
-			d.log.Error("chronos: Report panicked; the result of an attempt may be lost", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
+			d.log.Error("chronos: Report panicked; the result of an attempt may be lost", append(a.logAttrs(), "panic", fmt.Sprint(p),
+				"advice", "report this as a bug in Chronos")...)
 		}
 	}()
 	d.cfg.Report(*res)

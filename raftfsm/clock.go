@@ -65,7 +65,8 @@ func (n *Node) compareClocks(leadersTime int64, sent time.Time) {
 	case skew.Abs() > skewTolerance+uncertainty:
 		c.skew.Store(int64(skew))
 		c.leaders.Store(reading)
-		c.differs.Warn(n.log, "chronos: this node's clock differs from the leader's; using the leader's time", "skew", skew.Round(time.Millisecond))
+		c.differs.Warn(n.log, "chronos: this node's clock differs from the leader's; using the leader's time", "skew", skew.Round(time.Millisecond),
+			"advice", "run NTP on all nodes; Member.ClockSkew in Status shows which clock is wrong")
 	case uncertainty < skewTolerance/4: // a slow answer proves nothing
 		n.useOwnClock()
 		c.skew.Store(int64(skew))

@@ -36,7 +36,8 @@ func (n *Node) chooseClock() {
 		c.leaders.Store(&clockReading{shows: c.own().Add(offset), at: time.Now()})
 	}
 	c.skew.Store(int64(-offset))
-	c.differs.Warn(n.log, "chronos: this node's clock differs from those of other voters; leading by their time", "skew", (-offset).Round(time.Millisecond))
+	c.differs.Warn(n.log, "chronos: this node's clock differs from those of other voters; leading by their time", "skew", (-offset).Round(time.Millisecond),
+		"advice", "run NTP on all nodes; Member.ClockSkew in Status shows which clock is wrong")
 }
 
 // reviewClock is called at intervals on the leader. One that goes by the time of others keeps asking them, because

@@ -90,7 +90,8 @@ func (n *Node) closeRaft(wait time.Duration) {
 		n.log.Warn("chronos: Raft did not answer all proposals before the node closed", "path", n.cfg.Dir)
 	}
 	if err := n.logs.Close(); err != nil {
-		n.log.Warn("chronos: cannot close the log file", "path", n.cfg.Dir, "error", err)
+		n.log.Warn("chronos: cannot close the log file", "path", n.cfg.Dir, "error", err,
+			"advice", "check whether the disk is full or failing")
 	}
 }
 

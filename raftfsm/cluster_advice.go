@@ -61,7 +61,8 @@ type slowStart struct{ logged bool }
 func (s *slowStart) check(n *Node, waited time.Duration) {
 	if !s.logged && waited > n.cfg.Cluster.deadAfter() {
 		s.logged = true
-		n.log.Warn("chronos: this node cannot take part in the cluster yet; waiting", "reason", n.Reach())
+		n.log.Warn("chronos: this node cannot take part in the cluster yet; waiting", "reason", n.Reach(),
+			"advice", "if this lasts, check that the other nodes run and can reach each other's cluster ports")
 	}
 }
 

@@ -65,7 +65,8 @@ func (n *Node) logDiskChange(hangs bool, longestWrite time.Duration) {
 	}
 	n.diskHangs = hangs
 	if hangs {
-		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", longestWrite)
+		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", longestWrite,
+			"advice", "check whether the disk is full or failing")
 	} else {
 		n.log.Warn("chronos: log disk responds again; rejoining the cluster")
 	}

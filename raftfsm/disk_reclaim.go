@@ -50,7 +50,8 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 		}
 		n.space.stuck.Store(err != nil && pause > reclaimRetryMin) // one failure may be a race with Raft
 		signal(n.space.measure)
-		failing.Retried(n.log, slog.LevelWarn, err, "chronos: cannot free disk space; retrying", "path", n.cfg.Dir)
+		failing.Retried(n.log, slog.LevelWarn, err, "chronos: cannot free disk space; retrying", "path", n.cfg.Dir,
+			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 		if err == nil {
 			pause = reclaimRetryMin
 			continue
@@ -164,7 +165,8 @@ func (n *Node) warnOfOnlyCopy() {
 		return
 	}
 	n.space.warnedAt = time.Now()
-	n.log.Warn("chronos: no room for a second snapshot; the state is the only copy until the next is written", "path", n.cfg.Dir)
+	n.log.Warn("chronos: no room for a second snapshot; the state is the only copy until the next is written", "path", n.cfg.Dir,
+		"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 }
 
 // shrinkFiles writes bloated files anew. There is room, so it leaves two snapshots.

@@ -181,7 +181,8 @@ func (n *Node) stopIfDiverged(majority *checksumAtEntry) {
 		ErrDiverged, majority.Index, ours, majority.Sum)
 	if !n.cfg.InMemory {
 		if err := storage.MarkDiverged(n.cfg.Dir, why.Error()); err != nil {
-			n.log.Error("chronos: cannot mark the directory as diverged; do not use it again", "path", n.cfg.Dir, "error", err)
+			n.log.Error("chronos: cannot mark the directory as diverged; do not use it again", "path", n.cfg.Dir, "error", err,
+				"advice", "start this node with an empty directory")
 		}
 	}
 	n.fsm.stop(why)

@@ -75,7 +75,8 @@ func (f *fsm) stop(err error) {
 		f.stopErr.Store(&err)
 		close(f.stopCh)
 		if !f.closing.Load() {
-			f.log.Error("chronos: state machine stopped", "error", err)
+			f.log.Error("chronos: state machine stopped", "error", err,
+				"advice", "fix the cause of the error, often the disk, then restart this node")
 		}
 	})
 }

@@ -83,9 +83,11 @@ func (w *leaderWatch) logFailures() {
 	n := w.node
 	switch failed, write := w.failedElections(), n.logs.SettingWriteTime(); {
 	case failed > 0 && writesPerElection*write > 2*n.cfg.Cluster.heartbeat():
-		w.failing.Warn(n.log, "chronos: the disk is too slow for an election; waiting longer for votes", "path", n.cfg.Dir, "duration", write)
+		w.failing.Warn(n.log, "chronos: the disk is too slow for an election; waiting longer for votes", "path", n.cfg.Dir, "duration", write,
+			"advice", "use faster disks, or raise Cluster.Heartbeat")
 	case failed > 2*electionsForFree:
-		w.failing.Warn(n.log, "chronos: elections fail, because the network or the disk of another voter is slow; waiting longer for votes", "count", failed)
+		w.failing.Warn(n.log, "chronos: elections fail, because the network or the disk of another voter is slow; waiting longer for votes", "count", failed,
+			"advice", "use faster disks, or raise Cluster.Heartbeat")
 	}
 }
 

@@ -178,7 +178,8 @@ func (n *Node) awaitTransfer(term uint64, answer <-chan error) error {
 	}
 	err := n.peers.ForgetLeader(term)
 	if err == nil && n.raft.CurrentTerm() == term {
-		n.log.Warn("chronos: raft: no successor has taken over; starting an election")
+		n.log.Warn("chronos: raft: no successor has taken over; starting an election",
+			"advice", "if no new leader follows, check the other voters and the network")
 		n.transfers.noteFailure(term)
 		err = n.peers.StartElection()
 	}

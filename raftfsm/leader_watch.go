@@ -103,7 +103,8 @@ func (w *leaderWatch) lead(term uint64) time.Duration {
 		n.connectToVoters()
 	}
 	if w.patienceLeft(func() time.Time { return n.majorityHeard(term) }) <= 0 {
-		n.log.Warn("chronos: raft: no majority answers; stepping down")
+		n.log.Warn("chronos: raft: no majority answers; stepping down",
+			"advice", "if no new leader follows, check the other voters and the network")
 		_ = n.peers.ForgetLeader(term) // the next check tries again
 	}
 	return grid.Until(n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout)
@@ -159,7 +160,8 @@ func (n *Node) watchLag(ctx context.Context) {
 		n.lag.Sample()
 		n.pulse.Thawed()
 		if lag := n.lag.Lag(); lag > c.heartbeat() {
-			starved.Warn(n.log, "chronos: this node or its peers wait for a processor; allowing more time for answers", "duration", lag.Round(time.Millisecond))
+			starved.Warn(n.log, "chronos: this node or its peers wait for a processor; allowing more time for answers", "duration", lag.Round(time.Millisecond),
+				"advice", "raise the CPU limit, or compute in fewer goroutines")
 		} else {
 			starved.End(n.log, "chronos: the nodes answer promptly again")
 		}

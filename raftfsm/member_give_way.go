@@ -61,7 +61,8 @@ func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Durati
 	why := fmt.Sprintf("the single replica has lost %s, without which it has no leader", quoted(lost))
 	saved := n.raft.LastIndex()
 	if err := n.saveOrphan(ctx); err != nil {
-		w.unsaved.Error(n.log, "chronos: cannot save the state for a new start; keep this node running", "reason", why, "error", err)
+		w.unsaved.Error(n.log, "chronos: cannot save the state for a new start; keep this node running", "reason", why, "error", err,
+			"advice", "repair the backup store; this node then goes on by itself")
 		return
 	}
 	if _, isOrphan := n.lostVoters(); !isOrphan || n.raft.LastIndex() != saved { // its predecessor has come back during the upload
@@ -111,6 +112,7 @@ func (n *Node) giveWay(why string) {
 		return
 	}
 	if err := storage.MarkGivenWay(n.cfg.Dir, why); err != nil {
-		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err)
+		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err,
+			"advice", "if the next start does not find the other nodes, give it an empty directory")
 	}
 }

@@ -229,6 +229,7 @@ func (n *Node) learnAddresses() {
 		})
 	})
 	if err != nil {
-		n.log.Warn("chronos: cannot read the addresses of members", "error", err)
+		n.log.Warn("chronos: cannot read the addresses of members", "error", err,
+			"advice", "fix the cause of the error, often the disk, then restart this node")
 	}
 }

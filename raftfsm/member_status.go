@@ -88,7 +88,8 @@ func (m *memberStatus) setDivergedFromMajority(log *slog.Logger, node string, ma
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
 	if s.majority == nil {
-		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", majority.Index)
+		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", majority.Index,
+			"advice", "restart that node; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#diverged-state")
 	}
 	s.diverged = true
 	s.majority = majority
@@ -101,7 +102,8 @@ func (m *memberStatus) setDivergedFromLeader(log *slog.Logger, node string) {
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
 	if !s.diverged {
-		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node)
+		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node,
+			"advice", "decide which node is right, and start the other with an empty directory")
 	}
 	s.diverged = true
 	s.majority = nil
@@ -172,7 +174,8 @@ func (m *memberStatus) setReport(r *Report) {
 func (n *Node) readReport(body []byte, sent time.Time) {
 	r := &Report{}
 	if err := proto.Unmarshal(body, r); err != nil {
-		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err)
+		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err,
+			"advice", "run the same release of Chronos on all nodes")
 		return
 	}
 	room, _ := n.roomOfOthers()

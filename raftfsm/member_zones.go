@@ -18,7 +18,8 @@ func (n *Node) warnOfCrowdedZone(members []votes.Member) {
 	crowded.Patience = time.Minute
 	if i := slices.IndexFunc(members, func(m votes.Member) bool { return votes.CrowdsZone(members, m) }); i >= 0 {
 		crowded.Warn(n.log, "chronos: one zone has most of the votes, so its loss stops the cluster; run nodes that may vote in three zones",
-			"zone", members[i].Zone)
+			"zone", members[i].Zone,
+			"advice", "check Cluster.Zone on each node, and add nodes in other zones")
 	} else {
 		crowded.End(n.log, "chronos: no zone has most of the votes any more")
 	}

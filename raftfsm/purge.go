@@ -75,7 +75,8 @@ func (n *Node) purgeWhenDue(ctx context.Context) {
 		if ctx.Err() != nil || n.Err() != nil {
 			return
 		}
-		failing.Retried(n.log, slog.LevelError, err, "chronos: cannot purge erased data from the files; retrying", "path", n.cfg.Dir)
+		failing.Retried(n.log, slog.LevelError, err, "chronos: cannot purge erased data from the files; retrying", "path", n.cfg.Dir,
+			"advice", "make room for a second copy of the state; see https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#erased-data-stays-on-disk")
 		if err == nil {
 			wait = purgeCheckEvery
 			n.notPurged.Store(nil)

@@ -92,7 +92,8 @@ func (n *Node) followRecoveries() {
 		select {
 		case <-n.recovery.begun:
 			if err := n.keepPledge(); err != nil && n.Err() == nil {
-				failing.Error(n.log, "chronos: cannot join the recovered cluster; retrying", "error", err)
+				failing.Error(n.log, "chronos: cannot join the recovered cluster; retrying", "error", err,
+					"advice", "check whether this node's disk is full or failing")
 				_ = n.sleep(context.Background(), n.cfg.Cluster.lease()) // each try may copy a snapshot
 			}
 			continue

@@ -87,7 +87,8 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 		return
 	}
 	e.warned[node] = theirs
-	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
+	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours,
+		"advice", "keep one cluster, and start the other nodes with empty directories")
 }
 
 // supersededError explains why this node cannot take part. The other node belongs to a later recovery

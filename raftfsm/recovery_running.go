@@ -208,7 +208,8 @@ func (n *Node) beginEpoch(ctx context.Context, plan RecoveryPlan, req pledgeRequ
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	n.log.Warn("chronos: recovering the cluster from the loss of its majority; going on with the running survivors", "actor", actor,
-		"members", plan.Survivors, "lost", slices.Sorted(maps.Keys(plan.Lost)), "epoch", plan.Epoch)
+		"members", plan.Survivors, "lost", slices.Sorted(maps.Keys(plan.Lost)), "epoch", plan.Epoch,
+		"advice", "make sure that the lost nodes stay stopped; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum")
 	n.leadership.afterRecovery.Store(true)
 	return n.enterEpoch(&storage.Pledge{Members: req.Members, Last: req.Last})
 }

@@ -90,7 +90,8 @@ func (n *Node) takeSnapshots() {
 			continue
 		}
 		if err := n.snapshotIfRoom(); err != nil && n.Err() == nil {
-			n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
+			n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err,
+				"advice", "check whether the disk is full or failing")
 			// Wait for the next check. Otherwise each entry would begin another snapshot, and fill the disk again.
 			logIsLarge = nil
 			check.Reset(interval())

@@ -26,7 +26,8 @@ func (n *Node) WholeLogState(ctx context.Context, limit time.Duration) *store.Sn
 		if err == nil {
 			return content
 		}
-		n.log.Warn("chronos: cannot add the end of the log to a backup; it has only what this node has applied", "error", err)
+		n.log.Warn("chronos: cannot add the end of the log to a backup; it has only what this node has applied", "error", err,
+			"advice", "keep this node's directory, and check its disk")
 	}
 	return n.st.Snapshot()
 }

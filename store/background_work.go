@@ -226,7 +226,8 @@ func (s *Store) verifyAndReport() {
 	if err == nil || s.ctx.Err() != nil || s.live() != g {
 		return // without damage, interrupted, or replaced by a restore
 	}
-	s.log.Error("chronos: state failed its check", "path", s.layout.Path, "error", err)
+	s.log.Error("chronos: state failed its check", "path", s.layout.Path, "error", err,
+		"advice", "fix the cause of the error, often the disk, then restart this node")
 	if s.opts.OnCorrupt != nil {
 		s.opts.OnCorrupt(err)
 	}

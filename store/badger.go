@@ -142,10 +142,12 @@ func hasMemtableLog(dir string) bool {
 type badgerLog struct{ log *slog.Logger }
 
 func (l badgerLog) Errorf(f string, a ...any) {
-	l.log.Error("chronos: Badger failed", "error", badgerText(f, a))
+	l.log.Error("chronos: Badger failed", "error", badgerText(f, a),
+		"advice", "check whether the disk is full or failing")
 }
 func (l badgerLog) Warningf(f string, a ...any) {
-	l.log.Warn("chronos: Badger warns", "reason", badgerText(f, a))
+	l.log.Warn("chronos: Badger warns", "reason", badgerText(f, a),
+		"advice", "if this repeats, check whether the disk is full or failing")
 }
 func (l badgerLog) Infof(f string, a ...any) {
 	l.log.Debug("chronos: Badger reports", "reason", badgerText(f, a))

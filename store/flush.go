@@ -261,7 +261,8 @@ func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	case errors.Is(err, ErrClosed), errors.Is(err, ErrDisplaced): // OnFailed has reported the latter
 		return 0, false
 	case err != nil:
-		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err)
+		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err,
+			"advice", "fix the cause of the error, often the disk, then restart this node")
 		return 0, false
 	case s.live().pending.Deferred() != nil: // a busy store keeps short-lived records out of Badger
 		return s.timeUntilIdle(), true

@@ -44,6 +44,7 @@ func (r *results) warnIfInterruptedOften(job, exec string, res dispatch.Result) 
 	})
 	if !saved {
 		r.a.cfg.Warn("chronos: execution is interrupted again and again; raise Options.DrainTimeout, or save its work with Checkpoint",
-			append(r.attemptAttrs(res), "count", state.interrupted+1, "duration", res.Ended.Sub(res.Started).Round(time.Millisecond))...)
+			append(r.attemptAttrs(res), "count", state.interrupted+1, "duration", res.Ended.Sub(res.Started).Round(time.Millisecond),
+				"advice", "each shutdown restarts the handler; give it time to finish, or save its progress with Step or Checkpoint")...)
 	}
 }

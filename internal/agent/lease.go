@@ -318,7 +318,8 @@ func (l *lease) fence() {
 	l.a.cfg.Cluster.Lapsed()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
 	// This comes last, because the log of the program may be slow.
-	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.presentLength())
+	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.presentLength(),
+		"advice", "check the network, the other nodes, and whether this process was suspended or is swapping")
 }
 
 // rejoin tries once to let a node take part again after it lost its lease. It recovers the node's old

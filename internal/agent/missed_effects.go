@@ -17,7 +17,8 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
 	assigned, ofPausedJobs, err := a.readAssignments(a.node.Store())
 	if err != nil {
-		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
+		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err,
+			"advice", "fix the cause of the error, often the disk, then restart this node")
 		if a.inCluster() {
 			a.lease.requestFence() // cancels all attempts of this node
 		}

@@ -95,7 +95,8 @@ func (r *results) report(res dispatch.Result) {
 		return
 	}
 	if res.Stuck {
-		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned", r.attemptAttrs(res)...)
+		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned",
+			append(r.attemptAttrs(res), "advice", "pass the handler's context to everything that the handler calls")...)
 	}
 	finish := verdict.finish
 	if finish == nil {
@@ -337,7 +338,8 @@ func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result
 		}
 		if f := batch[i].GetFinish(); f != nil {
 			r.a.log.Warn("chronos: refused the result of an attempt that was abandoned",
-				"job", f.Job, "execution", store.JoinID(f.Job, f.Execution), "token", f.Token)
+				"job", f.Job, "execution", store.JoinID(f.Job, f.Execution), "token", f.Token,
+				"advice", "pass the handler's context to everything that the handler calls")
 		}
 	}
 }

@@ -157,7 +157,8 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 func (a *Agent) Sessions() map[string]*store.Session {
 	out, err := a.ReadSessions()
 	if a.ctx.Err() == nil {
-		a.unreadSessions.Retried(a.log, raftfsm.RetryLevel(err), err, "chronos: cannot read the sessions of the nodes")
+		a.unreadSessions.Retried(a.log, raftfsm.RetryLevel(err), err, "chronos: cannot read the sessions of the nodes",
+			"advice", "fix the cause of the error, often the disk, then restart this node")
 	}
 	return out
 }

@@ -297,7 +297,8 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 			"move its backup away, or repeat \"chronos recover --confirm\"", ErrOtherWriter, other.Name)
 	}
 	if k.Leads() {
-		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name)
+		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name,
+			"advice", "stop the copy, and restart it with Backups.ReadOnly or with its own backup store")
 	}
 	return v, nil
 }
@@ -428,8 +429,10 @@ func (k *Keeper) report(err error) {
 		k.displaced.End(k.Logger, "chronos: backups work again")
 	case !k.Leads():
 	case errors.Is(err, ErrOtherWriter):
-		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and may not be ready", "error", err)
+		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and may not be ready", "error", err,
+			"advice", "stop one of the two schedulers; see https://github.com/chronos-go/chronos/blob/main/docs/backups.md#two-writers")
 	default:
-		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err)
+		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err,
+			"advice", "repair the backup store; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backups-fail")
 	}
 }

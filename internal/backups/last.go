@@ -82,7 +82,8 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 		return nil
 	}
 	if !errors.Is(err, ErrOtherWriter) || !k.displaced.Holds() {
-		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
+		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err,
+			"advice", "unless another node has written a newer backup, repair the backup store, and start again with this directory")
 	}
 	switch {
 	case store.NeverUsed(applied):

@@ -111,7 +111,8 @@ func (l *Lock) Hold() {
 			l.hasRested = err == nil && length > lockRound
 			next := time.After(length - time.Since(began))
 			if err != nil && rounds.Err() == nil {
-				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err)
+				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err,
+					"advice", "check the backup store, and start no deployment until it works")
 				next = time.After(lockRetry)
 			} else {
 				l.failing.Forget()
@@ -166,7 +167,8 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	l.clearOthers(ctx)
 	l.own = nil
 	if err != nil {
-		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err)
+		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err,
+			"advice", "check the backup store, and start no deployment until it works")
 	}
 }
 

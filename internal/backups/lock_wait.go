@@ -61,7 +61,8 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 		w.put(ctx, l.wantedKind())
 		if w.lacksTimeForSecondListing(ctx) && listed.hasAllLastBackups() {
 			l.Logger.Warn("chronos: the deadline of the start allows only one listing of the backups; a scheduler that starts at the same time is noticed only later",
-				"duration", l.catalog.pace())
+				"duration", l.catalog.pace(),
+				"advice", "remove old files from the backup store, or give NewContext more time")
 		} else {
 			listed, rivals, err = w.look(ctx, isLate)
 		}
@@ -152,7 +153,8 @@ func (w *Wait) list(ctx context.Context) (listing, error) {
 	patience := w.lock.catalog.patience()
 	if isFirst {
 		warning := time.AfterFunc(patience, func() {
-			w.lock.Logger.Warn("chronos: the store of backups takes long to list; the start waits for it", "timeout", listingLimit)
+			w.lock.Logger.Warn("chronos: the store of backups takes long to list; the start waits for it", "timeout", listingLimit,
+				"advice", "remove old files from the backup store; if it has few, check the connection")
 		})
 		defer warning.Stop()
 	}

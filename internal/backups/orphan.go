@@ -16,7 +16,8 @@ func SaveOrphan(ctx context.Context, cfg Config) error {
 		return err
 	}
 	if !k.newestHas(ctx, k.State.Applied()) {
-		k.Logger.Error("chronos: another scheduler has gone on without the newest writes of this node; repeat the calls that it lacks", "error", err)
+		k.Logger.Error("chronos: another scheduler has gone on without the newest writes of this node; repeat the calls that it lacks", "error", err,
+			"advice", "the next start moves this node's files to quarantine; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore")
 	}
 	return nil
 }

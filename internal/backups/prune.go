@@ -19,7 +19,8 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 		if err := k.removeBackup(ctx, f); ctx.Err() != nil {
 			return
 		} else if err != nil {
-			k.piling.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err)
+			k.piling.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err,
+				"advice", "check the permissions of the backup store; the backups themselves are intact")
 			return
 		}
 		k.piling.End(k.Logger, "chronos: old backups can be removed again")

@@ -32,7 +32,8 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 		}
 		if giveUp.IsZero() {
 			giveUp = time.Now().Add(retryLimit)
-			log.Warn("chronos: the store of backups fails; trying again", "error", err, "duration", retryLimit)
+			log.Warn("chronos: the store of backups fails; trying again", "error", err, "duration", retryLimit,
+				"advice", "check the backup store, and start no deployment until it works")
 		}
 		if left := time.Until(giveUp); left <= 0 || sleep(ctx, min(pause, left)) != nil {
 			return err

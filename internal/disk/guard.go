@@ -150,7 +150,8 @@ func (g *Guard) Check() error {
 		g.full = false
 	}
 	if g.full {
-		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", floor+g.reserve)
+		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", floor+g.reserve,
+			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 		return g.refusal(free, floor+g.reserve)
 	}
 	g.fullLog.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
@@ -230,7 +231,8 @@ func (g *Guard) Space() (free, total uint64) {
 // deleteReserve deletes the reserve.
 func (g *Guard) deleteReserve() {
 	if err := os.Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err)
+		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err,
+			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 		return
 	}
 	g.hasReserve = false

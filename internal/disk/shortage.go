@@ -98,7 +98,8 @@ func isShortage(err error) bool { return LacksDescriptors(err) || IsFull(err) }
 func (g *Guard) noteShortage(err error) error {
 	g.short = err != nil
 	if g.short {
-		g.shortageLog.Error(g.log, "chronos: cannot create files; refusing writes until that is possible again", "path", g.dir, "error", err)
+		g.shortageLog.Error(g.log, "chronos: cannot create files; refusing writes until that is possible again", "path", g.dir, "error", err,
+			"advice", "free file descriptors (ulimit -n) or inodes (df -i), as the error says")
 	} else {
 		g.shortageLog.End(g.log, "chronos: files can be created again; accepting writes", "path", g.dir)
 	}

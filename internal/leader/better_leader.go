@@ -34,7 +34,8 @@ func (l *leader) yieldToBetterLeader() {
 			wrongClock = 0
 		}
 		if wrongClock >= skewChecks && l.Node.TransferLeadershipTo(node) == nil {
-			l.Logger.Warn("chronos: this node's clock differs from those of most voters; transferred leadership", "node", node, "skew", (-skew).Round(time.Millisecond))
+			l.Logger.Warn("chronos: this node's clock differs from those of most voters; transferred leadership", "node", node, "skew", (-skew).Round(time.Millisecond),
+				"advice", "run NTP on all nodes; Member.ClockSkew in Status shows which clock is wrong")
 		}
 		if !l.Node.IsLeader() || time.Since(asked) < askAgainAfter {
 			continue
@@ -50,6 +51,7 @@ func (l *leader) yieldToBetterLeader() {
 func (l *leader) yieldIfOtherCanPlan(jobs []string) {
 	node := l.Node.VoterThatCanPlan(l.ctx, jobs[:min(len(jobs), raftfsm.CanPlanMax)])
 	if node != "" && l.Node.TransferLeadershipTo(node) == nil {
-		l.Logger.Warn("chronos: this node cannot read schedules that another can; transferred leadership", "node", node, "job", jobs[0])
+		l.Logger.Warn("chronos: this node cannot read schedules that another can; transferred leadership", "node", node, "job", jobs[0],
+			"advice", "install time-zone data on this node, or import time/tzdata")
 	}
 }

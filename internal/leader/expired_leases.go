@@ -93,7 +93,8 @@ func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) 
 	if takesNoAttempts(sess) {
 		level = slog.LevelInfo // expected after a clean stop
 	}
-	l.Logger.Log(l.ctx, level, "chronos: node lease expired; recovering its attempts", "node", node)
+	l.Logger.Log(l.ctx, level, "chronos: node lease expired; recovering its attempts", "node", node,
+		"advice", "unless you have stopped that node, check its process and its network")
 	return true
 }
 

@@ -78,7 +78,8 @@ func (l *leader) findDeadNodes() {
 		l.probeSuspects(suspects)
 		for node, s := range suspects {
 			if s.isDead(l.Name, l.Node.HasVoteByMember(), time.Now()) && !l.isKnownDead(node, s.incarnation) {
-				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node)
+				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node,
+					"advice", "start that node again, or replace it")
 				l.dead.add(node, s.incarnation)
 			}
 		}

@@ -98,7 +98,8 @@ func (l *leader) commitSchedulable(cmds []*raftfsm.Command) {
 	l.logTry(&l.renewals.commitFailures, err, "chronos: cannot commit which nodes are unschedulable; retrying")
 	for i, res := range results {
 		if h := cmds[i].GetHold(); res.Changed && h.Held {
-			l.Logger.Warn("chronos: node missed lease renewals; assigning it no new attempts", "node", h.Node)
+			l.Logger.Warn("chronos: node missed lease renewals; assigning it no new attempts", "node", h.Node,
+				"advice", "check that node's process and network; if all followers are named, check the leader's cluster port")
 		}
 	}
 }

@@ -25,7 +25,8 @@ func (l *leader) removeDeadMembers() {
 		}
 		l.logTryForNode(failures, err, "chronos: cannot remove a dead member; retrying", node)
 		if err == nil {
-			l.Logger.Warn("chronos: removed dead member", "node", node, "duration", l.RemoveDeadAfter)
+			l.Logger.Warn("chronos: removed dead member", "node", node, "duration", l.RemoveDeadAfter,
+				"advice", "to bring that node back, start it with an empty directory")
 		}
 	}
 }

@@ -60,11 +60,14 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 	case store.Status_STATUS_SUCCEEDED:
 		l.logRecovery(now, c.Job)
 	case store.Status_STATUS_FAILED:
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed")
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed",
+			slog.String("advice", "fix the cause, then redrive the execution"))
 	case store.Status_STATUS_TIMED_OUT:
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out")
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out",
+			slog.String("advice", "raise Job.Timeout or speed up the handler, then redrive the execution"))
 	case store.Status_STATUS_LOST:
-		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated")
+		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated",
+			slog.String("advice", "if its work was not done, redrive the execution"))
 	case store.Status_STATUS_MISSED:
 		l.logMissed(now, c)
 	}
@@ -72,7 +75,7 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 
 // logFailure logs the failure of an execution. After the first few of a job it only counts them,
 // for a summary (summarizeFailures). A first panic is always logged, because its stack helps.
-func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string) {
+func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string, advice slog.Attr) {
 	x := c.Execution
 	failures := l.failuresOf(now, c.Job)
 	if failures == nil {
@@ -96,7 +99,7 @@ func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, mes
 		failures.stackLogged = true
 		args = append(args, "stack", stackOf(x))
 	}
-	l.write(now, level, message, oneEvent, args...)
+	l.write(now, level, message, oneEvent, append(args, advice)...)
 }
 
 // addFailure counts a failed execution. After a quiet period, the job's failures get their own lines again.
@@ -125,7 +128,8 @@ func (l *Log) logPanic(now time.Time, c *raftfsm.Change) {
 	failures.stackLogged = true
 	failures.lastFailureAt = now
 	l.write(now, slog.LevelWarn, "chronos: handler panicked; trying again", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
-		"attempt", int(c.Execution.Attempts), "error", errorOf(c.Execution), "stack", stackOf(c.Execution))
+		"attempt", int(c.Execution.Attempts), "error", errorOf(c.Execution), "stack", stackOf(c.Execution),
+		"advice", "fix the handler at the line that the stack shows")
 }
 
 // logRecovery ends a job's run of failures, because it has succeeded. It logs "succeeds again" only if the
@@ -152,7 +156,8 @@ func (l *Log) summarizeFailures(now time.Time, flush bool) {
 		switch {
 		case failures.unlogged > 0 && (flush || !now.Before(due)):
 			l.write(now, slog.LevelWarn, "chronos: job keeps failing", failures.unlogged, "job", job, "count", failures.unlogged,
-				"execution", store.JoinID(job, failures.exec), "error", failures.error)
+				"execution", store.JoinID(job, failures.exec), "error", failures.error,
+				"advice", "fix the cause, then redrive the executions; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items")
 			failures.unlogged = 0
 			failures.lastLineAt = now
 			failures.loggedAsFailing = failures.failuresInRow > 0
@@ -177,7 +182,8 @@ func (l *Log) logAttemptLost(now time.Time, c *raftfsm.Change) {
 	if c.Definition.GetRetry().GetMaxLost() > 0 {
 		message = "chronos: execution keeps losing its process and is repeated; Job.Retry.MaxLost will end it"
 	}
-	l.write(now, slog.LevelError, message, oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(x.Losses))
+	l.write(now, slog.LevelError, message, oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(x.Losses),
+		"advice", "this execution probably kills the process, for example by exhausting memory; check its payload, and cancel it")
 }
 
 // turnsOutAsCause reports whether the newest loss of an execution is its first apart from the other suspects. Without

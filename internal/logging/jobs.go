@@ -98,7 +98,8 @@ func (l *Log) logJobChange(now time.Time, c *raftfsm.Change, summarize bool) {
 // logSelfChange logs what a job has done to itself.
 func (l *Log) logSelfChange(now time.Time, c *raftfsm.Change) {
 	if c.Kind == raftfsm.JobPaused {
-		l.write(now, slog.LevelWarn, "chronos: job paused itself; nothing runs until Resume", oneEvent, "job", c.Job, "reason", c.Note)
+		l.write(now, slog.LevelWarn, "chronos: job paused itself; nothing runs until Resume", oneEvent, "job", c.Job, "reason", c.Note,
+			"advice", "fix the cause, then call Resume or run chronos resume JOB")
 		return
 	}
 	l.write(now, slog.LevelDebug, "chronos: job removed after its last execution", oneEvent, "job", c.Job)

@@ -164,11 +164,13 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 	for _, j := range jobs[:min(len(jobs), outageNamed)] {
 		names = append(names, j.job)
 	}
-	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names)...)
+	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names,
+		"advice", "call Backfill for the due times that you need and that do not run late")...)
 	for _, j := range jobs {
 		for _, field := range slices.Sorted(maps.Keys(j.leftOut)) {
 			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with Backfill, or a group's with Trigger", oneEvent,
-				"job", j.job, "count", j.leftOut[field], "reason", field)
+				"job", j.job, "count", j.leftOut[field], "reason", field,
+				"advice", "before the next outage, raise the limit that reason names; for Job.Overlap, choose OverlapQueue")
 		}
 	}
 	*summary = outage{}

@@ -73,7 +73,8 @@ func (m *missingWatcher) logChanges(now time.Time) (anyWaiting bool) {
 		}
 		m.since[requirement] = now
 		if isLeader {
-			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "code", string(findings.Nobody), "missing", requirement, "count", count)
+			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "code", string(findings.Nobody), "missing", requirement, "count", count,
+				"advice", "start a node that has the missing handler or label")
 		}
 	}
 	for requirement, since := range m.since {

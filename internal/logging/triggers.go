@@ -42,7 +42,8 @@ func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
 	case x.Status == store.Status_STATUS_SKIPPED && x.HasPayload && hasDefaultPolicy:
 		l.advised[c.Job] = true
 		l.write(now, slog.LevelWarn, "chronos: a trigger with its own payload was skipped because its job is busy; set Job.Parallel to run all", oneEvent,
-			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec))
+			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
+			"advice", "call Redrive to run the skipped item")
 	case waits && c.At < retry.until:
 		l.adviseBehindRetry(now, c.Job, retry)
 	}
@@ -70,7 +71,8 @@ func (l *Log) adviseBehindRetry(now time.Time, job string, retry plainRetry) {
 	if retry.sleeps {
 		message = "chronos: triggers wait behind one that sleeps; set Job.Parallel to run them side by side"
 	}
-	l.write(now, slog.LevelWarn, message, oneEvent, "job", job, "execution", store.JoinID(job, retry.exec))
+	l.write(now, slog.LevelWarn, message, oneEvent, "job", job, "execution", store.JoinID(job, retry.exec),
+		"advice", "if only some items must run in order, give those the same TriggerRequest.Group")
 }
 
 // forgetRetry forgets the retry of an execution that has ended, because it blocks no trigger any more.
@@ -89,7 +91,8 @@ func (l *Log) logGroupPauses(now time.Time, eff *raftfsm.Effects) {
 		}
 		switch {
 		case c.Paused && c.Self:
-			l.write(now, slog.LevelWarn, "chronos: group paused itself; it waits for Redrive or ResumeGroup", oneEvent, append(args, "reason", c.Note)...)
+			l.write(now, slog.LevelWarn, "chronos: group paused itself; it waits for Redrive or ResumeGroup", oneEvent, append(args, "reason", c.Note,
+				"advice", "fix the cause, then redrive the failed item, or resume the group to go on without it")...)
 		case c.Paused:
 			l.write(now, slog.LevelInfo, "chronos: group paused", oneEvent, append(args, "note", c.Note)...)
 		default:

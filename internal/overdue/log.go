@@ -30,7 +30,8 @@ func (m *Monitor) logOverdue(w *watchedJob) {
 		lasted := time.Since(time.Unix(0, previous)).Round(time.Second)
 		m.cfg.EventLog.Say(writes, slog.LevelInfo, "chronos: job is no longer overdue", "code", string(findings.Overdue), "job", w.id, "duration", lasted)
 	case previous == 0:
-		m.cfg.EventLog.Say(writes, slog.LevelWarn, "chronos: job is overdue; it has not succeeded within Job.SucceedWithin", "code", string(findings.Overdue), "job", w.id, "since", w.job().Since)
+		m.cfg.EventLog.Say(writes, slog.LevelWarn, "chronos: job is overdue; it has not succeeded within Job.SucceedWithin", "code", string(findings.Overdue), "job", w.id, "since", w.job().Since,
+			"advice", "run chronos why JOB to find the cause")
 	}
 }
 

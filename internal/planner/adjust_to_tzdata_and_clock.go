@@ -132,7 +132,8 @@ func (p *Planner) correctAfterSetBack(ctx context.Context, setBack *clockSetBack
 	}
 	if certainAndNew := setBack.trustOwnClock && !setBack.scannedBefore; certainAndNew || moved > 0 {
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
-			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved)
+			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved,
+			"advice", "run NTP; see https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-clock-was-wrong")
 	}
 	return again, nil
 }
@@ -221,7 +222,8 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	moved, again, err := p.commitCorrections(ctx, work)
 	if moved > 0 && p.clock.mayLog("another clock") {
 		p.cfg.Logger.Warn("chronos: the clock of another node runs ahead; jobs that it has changed go by the leader's clock",
-			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved)
+			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved,
+			"advice", "run NTP on all nodes; Member.ClockSkew in Status shows which clock is wrong")
 	}
 	return again, err
 }

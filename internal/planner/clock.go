@@ -261,7 +261,8 @@ func (p *Planner) detectUnsetClock(r *store.Reader, now int64) bool {
 		return false // the Raft log has no plausible time either, so nothing contradicts this clock
 	}
 	if p.clock.mayLog("unset") {
-		p.cfg.Logger.Warn("chronos: the clock is not set; no job comes due until it is", "now", time.Unix(0, now).UTC(), "newest", time.Unix(0, logTime).UTC())
+		p.cfg.Logger.Warn("chronos: the clock is not set; no job comes due until it is", "now", time.Unix(0, now).UTC(), "newest", time.Unix(0, logTime).UTC(),
+			"advice", "run NTP; see https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-clock-was-wrong")
 	}
 	return true
 }

@@ -20,7 +20,8 @@ func (p *Planner) Behind() time.Duration {
 // logOverload logs when the planner has been behind for a while, and when it has caught up.
 func (p *Planner) logOverload() {
 	if behind := p.Behind(); behind > 0 {
-		p.overload.Warn(p.cfg.Logger, "chronos: overloaded; more is due than can be started, so jobs start late", "behind", behind.Round(time.Millisecond))
+		p.overload.Warn(p.cfg.Logger, "chronos: overloaded; more is due than can be started, so jobs start late", "behind", behind.Round(time.Millisecond),
+			"advice", "spread the due times with Jitter, or give the leader more processor time")
 	} else {
 		p.overload.End(p.cfg.Logger, "chronos: caught up with what is due")
 	}

@@ -227,7 +227,8 @@ func (p *Planner) fireOrPutAside(r *store.Reader, e task, t present) *raftfsm.Fi
 func (p *Planner) putAsideUnplannable(e task, now int64, err error) {
 	p.agenda.revisitAt(e, now+unplannableDelay)
 	if p.agenda.setTrouble(e.DueEntry, err.Error()) {
-		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
+		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err,
+			"advice", "correct the schedule; if its time zone is unknown, import time/tzdata")
 	}
 }
 

@@ -31,7 +31,8 @@ func (p *Planner) putAsideRefused(work []item, results []*raftfsm.Result) {
 			p.agenda.revisitAt(entry, now+unplannableDelay)
 			if isNew := p.agenda.reject(entry.DueEntry, res.Text); isNew {
 				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
-					"job", entry.Job, "execution", publicID(entry.DueEntry), "reason", res.Text)
+					"job", entry.Job, "execution", publicID(entry.DueEntry), "reason", res.Text,
+					"advice", "put the job again with shorter texts, or cancel the execution")
 			}
 		default:
 			p.agenda.accept(entry.DueEntry) // forgets an earlier rejection

@@ -13,7 +13,8 @@ func (rs *Restorer) RemoveAborted(ctx context.Context) error {
 	if err != nil || restore == nil || rs.restorerIsAlive(restore) {
 		return err
 	}
-	rs.Logger.Warn("chronos: a restore was given up by its node; what it had brought is taken away", "node", restore.Node)
+	rs.Logger.Warn("chronos: a restore was given up by its node; what it had brought is taken away", "node", restore.Node,
+		"advice", "restore the backup again")
 	return rs.unloadRestore(ctx, restore.Id)
 }
 

@@ -90,7 +90,8 @@ func (s starter) warnIfNotGoingBack() {
 	}
 	if r := s.Last(); r == nil || !timeFrom(r.BackupAt).Before(before) || s.Commits.Now().Sub(timeFrom(r.At)) > time.Hour {
 		s.Logger.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
-			"change it by a second, and start them with empty directories; otherwise remove it", "before", before)
+			"change it by a second, and start them with empty directories; otherwise remove it", "before", before,
+			"advice", "remove the option, or follow https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#roll-back-to-an-earlier-backup")
 	}
 }
 
@@ -200,7 +201,8 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	case err != nil:
 		return false, errNoLook(err)
 	case len(plan.files) == 0 && wait != nil && wait.Crashed():
-		s.Logger.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs")
+		s.Logger.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs",
+			"advice", "if you still have the earlier scheduler's directory, stop this node, and start with that directory")
 		return true, nil
 	case len(plan.files) == 0:
 		s.Logger.Info("chronos: the store has no backup; starting without jobs")
@@ -231,10 +233,12 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	}
 	if before := s.RestoreBefore; !before.Equal(plan.before) {
 		s.Logger.Warn("chronos: Backups.RestoreBefore has been applied already, or ignored by a scheduler with state; the newest backup counts. "+
-			"Remove it, or to go back, change it", "before", before)
+			"Remove it, or to go back, change it", "before", before,
+			"advice", "remove the option, or follow https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#roll-back-to-an-earlier-backup")
 	}
 	if s.ReadOnly && !options.Hold {
-		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")
+		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold",
+			"advice", "stop this copy, and restore it into an empty directory with RestoreOptions.Hold")
 	}
 	return true, sender.load(ctx, b)
 }
@@ -264,7 +268,8 @@ func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Opti
 			})
 		})
 		if backups.IsDamage(err) {
-			s.Logger.Error("chronos: a backup is damaged; trying the one before it", "name", f.Name, "error", err)
+			s.Logger.Error("chronos: a backup is damaged; trying the one before it", "name", f.Name, "error", err,
+				"advice", "check the disks of the backup store, and repeat the lost calls; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore")
 			continue
 		}
 		if err != nil {
@@ -297,10 +302,12 @@ func (s starter) goBack(ctx context.Context, plan restorePlan, f backups.File) e
 		return fmt.Errorf("chronos: cannot set the newer backups aside, so they would win at the next start: %w", err)
 	}
 	if f == plan.All[0] {
-		s.Logger.Warn("chronos: Backups.RestoreBefore is after the newest backup; nothing is undone, so check its time zone", "before", plan.before.UTC(), "name", f.Name)
+		s.Logger.Warn("chronos: Backups.RestoreBefore is after the newest backup; nothing is undone, so check its time zone", "before", plan.before.UTC(), "name", f.Name,
+			"advice", "remove the option, or follow https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#roll-back-to-an-earlier-backup")
 		return nil
 	}
-	s.Logger.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f))
+	s.Logger.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f),
+		"advice", "remove Backups.RestoreBefore before the next deployment")
 	return nil
 }
 

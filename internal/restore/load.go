@@ -75,7 +75,8 @@ func (l *loader) abort(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 	if err := l.restorer.unloadRestore(ctx, l.part.Restore); err != nil {
-		l.restorer.Logger.Warn("chronos: what a failed restore has left could not be taken away yet", "error", err)
+		l.restorer.Logger.Warn("chronos: what a failed restore has left could not be taken away yet", "error", err,
+			"advice", "restore the backup again")
 	}
 }
 

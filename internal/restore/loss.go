@@ -74,14 +74,17 @@ func (rs *Restorer) logRestore(b *preparedBackup) {
 		"lost", b.restore.Lost, "missed", b.restore.Missed, "paused", b.counts.Held,
 	}
 	if b.restore.Held {
-		rs.Logger.Warn("chronos: RestoreOptions.Hold has paused all jobs; nothing runs until you resume them", "jobs", b.counts.Jobs)
+		rs.Logger.Warn("chronos: RestoreOptions.Hold has paused all jobs; nothing runs until you resume them", "jobs", b.counts.Jobs,
+			"advice", "unless this is a copy, run chronos resume --all --note RestoreOptions.Hold, and remove the option")
 	}
 	if b.restore.Complete {
-		rs.Logger.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
+		rs.Logger.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls",
+			append(fields, "advice", "if missed or lost is not 0, see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore")...)
 		return
 	}
 	rs.Logger.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again",
-		append(fields, "repeat_from", timeFrom(RepeatFrom(b.restore)))...)
+		append(fields, "repeat_from", timeFrom(RepeatFrom(b.restore)),
+			"advice", "repeat the lost calls; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore")...)
 }
 
 func timeFrom(ns int64) time.Time {

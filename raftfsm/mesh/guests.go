@@ -100,5 +100,6 @@ func (m *Mesh) logTooManyConns(node string, from net.Addr) {
 	m.inbound.closedSinceLog = 0
 	m.mu.Unlock()
 	m.cfg.Logger.Warn("chronos: too many connections to the cluster port; some were closed",
-		"node", node, "from", from, "closed", n, "allowed", inboundPerNode, "allowed_in_all", inboundMax)
+		"node", node, "from", from, "closed", n, "allowed", inboundPerNode, "allowed_in_all", inboundMax,
+		"advice", "let only the other nodes reach the cluster port")
 }

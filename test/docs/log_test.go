@@ -13,32 +13,35 @@ import (
 	"testing"
 )
 
-// logMessages lists the messages that the library logs at Warn or Error, and those whose
-// level depends on the case. All begin with "chronos: ", like no text but errors, which
-// functions with these names make.
-func logMessages(t *testing.T) []string {
+// logLine is a place at which the library logs a message.
+type logLine struct {
+	place     token.Position
+	message   string
+	hasAdvice bool
+}
+
+// warnings lists the lines that the library logs at Warn or Error, and those whose level depends on the case. Their
+// messages begin with the name of the module, like no other text but errors.
+func warnings(t *testing.T) []logLine {
 	t.Helper()
-	var out []string
-	quiet := regexp.MustCompile(`^(Info|Debug|End|New|Errorf|Sprintf|panic|HasPrefix|TrimPrefix|CutPrefix)$`)
-	unfit := regexp.MustCompile(`^$|%|[ :]$`) // a part of an error's text
+	var out []logLine
+	quiet := regexp.MustCompile(`^(Info|Debug|End|New|Errorf|Sprintf|panic|Contains|HasPrefix|TrimPrefix|CutPrefix)$`)
+	message := regexp.MustCompile(`^chronos(?:http)?: ([^%]*[^% :]|[^%]*;[^%]*)$`) // not a part of an error's text
+	files := token.NewFileSet()
 	look := func(path string) {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+		file, err := parser.ParseFile(files, path, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ast.Inspect(file, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.CallExpr:
-				return !quiet.MatchString(called(n.Fun)) && !slices.ContainsFunc(n.Args, func(arg ast.Expr) bool {
+		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok {
+				return !quiet.MatchString(called(call.Fun)) && !slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
 					level := called(arg)
 					return level == "LevelInfo" || level == "LevelDebug"
 				})
-			case *ast.BasicLit:
-				if text, err := strconv.Unquote(n.Value); err == nil && n.Kind == token.STRING {
-					if message, ok := strings.CutPrefix(text, "chronos: "); ok && !unfit.MatchString(message) {
-						out = append(out, message)
-					}
-				}
+			}
+			if m := message.FindStringSubmatch(literal(n)); m != nil {
+				out = append(out, logLine{files.Position(n.Pos()), m[1], hasAdvice(parents)})
 			}
 			return true
 		})
@@ -47,7 +50,7 @@ func logMessages(t *testing.T) []string {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{"bin", "chronoshttp", "chronostest", "examples", "test", ".ci"}, path):
+		case d.IsDir() && slices.Contains([]string{"bin", "chronostest", "examples", "test", ".ci"}, path):
 			return fs.SkipDir
 		case strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go"):
 			look(path)
@@ -57,8 +60,29 @@ func logMessages(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return out
+}
+
+// literal returns the value of a string literal, and "" for any other node.
+func literal(n ast.Node) string {
+	lit, ok := n.(*ast.BasicLit)
+	if !ok {
+		return ""
+	}
+	text, _ := strconv.Unquote(lit.Value)
+	return text
+}
+
+// hasAdvice reports whether the call around a message names the field "advice". For a message that is assigned to a
+// variable, it searches the function.
+func hasAdvice(parents []ast.Node) bool {
+	for _, parent := range slices.Backward(parents) {
+		switch parent.(type) {
+		case *ast.CallExpr, *ast.FuncDecl:
+			return slices.ContainsFunc(slices.Collect(ast.Preorder(parent)), func(n ast.Node) bool { return literal(n) == "advice" })
+		}
+	}
+	return false
 }
 
 // called is the last name in an expression.
@@ -72,24 +96,42 @@ func called(x ast.Expr) string {
 	return ""
 }
 
-// handled is how a message ends if Chronos deals with the problem by itself. The page says so for
-// all of them together.
+// handled is how a message ends if Chronos deals with the problem by itself.
 var handled = regexp.MustCompile(`; retrying$|; trying again$|will be tried again$|may repeat$|; the next start [^;]+$`)
 
-// Whatever an operator can see as a warning or an error stands in troubleshooting.md, with
-// what to do about it, unless its text says that Chronos deals with it.
-func TestDocsExplainEachWarning(t *testing.T) {
-	_, page, _ := strings.Cut(read(t, "docs/troubleshooting.md"), "\n## In the log\n")
-	page, _, _ = strings.Cut(page, "\n## ")
-	explained := quotes(page)
-	messages := logMessages(t)
-	if len(messages) < 50 {
-		t.Errorf("only %d messages were found", len(messages))
+// needNoAdvice has the other messages without advice, up to their semicolons.
+var needNoAdvice = []string{
+	// A finding has the field "repair".
+	"needs attention",
+	// These are at most Info.
+	"job created", "job changed", "job deleted", "job paused", "job resumed", "raised the feature level",
+	// Nobody has to act.
+	"left out events to keep the log short",
+	"log disk responds again",
+	"closed before all results were taken",
+	"Raft did not answer a barrier before the node closed",
+	"Raft did not answer all proposals before the node closed",
+	"Raft rejects every command after a leadership transfer",
+	"the directory of a known member is empty",
+}
+
+// Each warning and error in the log says what to do, unless Chronos deals with the problem.
+func TestWarningsHaveAdvice(t *testing.T) {
+	lines := warnings(t)
+	if len(lines) < 150 {
+		t.Errorf("only %d messages were found", len(lines))
 	}
-	for _, message := range messages {
-		event, _, _ := strings.Cut(message, ";") // after it stands what Chronos does
-		if !slices.Contains(explained, event) && !handled.MatchString(message) {
-			t.Errorf("docs/troubleshooting.md, In the log, does not explain `%s`", message)
+	seen := map[string]bool{}
+	for _, line := range lines {
+		event, _, _ := strings.Cut(line.message, ";")
+		seen[event] = true
+		if !line.hasAdvice && !handled.MatchString(line.message) && !slices.Contains(needNoAdvice, event) {
+			t.Errorf("%s: %q lacks the field advice", line.place, line.message)
+		}
+	}
+	for _, event := range needNoAdvice {
+		if !seen[event] {
+			t.Errorf("nothing logs %q", event)
 		}
 	}
 }

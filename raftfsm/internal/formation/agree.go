@@ -35,7 +35,8 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 			continue
 		}
 		if names[o.Node] {
-			f.duplicateName.Error(f.cfg.Logger, "chronos: two processes have the same node name", "node", o.Node, "addr", o.at)
+			f.duplicateName.Error(f.cfg.Logger, "chronos: two processes have the same node name", "node", o.Node, "addr", o.at,
+				"advice", "give each its own Options.Node and directory")
 			return g, fmt.Sprintf("two processes have the node name %q; give each its own Options.Node", o.Node)
 		}
 		names[o.Node] = true

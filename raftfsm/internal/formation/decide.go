@@ -212,7 +212,8 @@ func (f *Finder) Await(ctx context.Context) (identity string, plan *Plan, err er
 			failure = err.Error()
 		}
 		waitsFor = cmp.Or(f.ambiguity(), waitsFor, failure)
-		f.waiting.Warn(f.cfg.Logger, "chronos: no cluster yet; waiting", "reason", waitsFor)
+		f.waiting.Warn(f.cfg.Logger, "chronos: no cluster yet; waiting", "reason", waitsFor,
+			"advice", "if this lasts, check that the other nodes run and can reach each other's cluster ports")
 		if !f.awaitChange(ctx) {
 			return "", nil, fmt.Errorf("%s: %w", waitsFor, ctx.Err())
 		}
@@ -257,7 +258,8 @@ func (f *Finder) clusterFound() (identity string, found bool) {
 	}
 	delete(memberAt, "")
 	if len(memberAt) > 1 {
-		f.ambiguous.Error(f.cfg.Logger, "chronos: found several clusters with the same ID; joining none", "addr", slices.Sorted(maps.Values(memberAt)))
+		f.ambiguous.Error(f.cfg.Logger, "chronos: found several clusters with the same ID; joining none", "addr", slices.Sorted(maps.Values(memberAt)),
+			"advice", "correct the addresses, or keep only one cluster; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#split-brain")
 		return "", false
 	}
 	f.ambiguous.Forget()

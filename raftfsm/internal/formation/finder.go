@@ -192,7 +192,8 @@ func (f *Finder) discover(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	f.discoverFails.Retried(f.cfg.Logger, slog.LevelWarn, err, "chronos: cannot discover the other nodes; retrying")
+	f.discoverFails.Retried(f.cfg.Logger, slog.LevelWarn, err, "chronos: cannot discover the other nodes; retrying",
+		"advice", "if this lasts, check Cluster.Discover and its DNS name")
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	defer signal(f.changed)

@@ -83,7 +83,8 @@ func (w *SilenceWatch) add(conn net.Conn, node string, check silenceCheck) *watc
 // drop closes a dead connection, and the idle ones to the same node. Those have probably died with it, and
 // each would delay another question.
 func (w *SilenceWatch) drop(dead *watchedConn) {
-	w.log.Warn("chronos: a connection to another node has stopped answering; making a new one", "node", dead.node)
+	w.log.Warn("chronos: a connection to another node has stopped answering; making a new one", "node", dead.node,
+		"advice", "if this repeats, look for a firewall or NAT that drops connections")
 	doomed := []*watchedConn{dead}
 	w.mu.Lock()
 	for c := range w.conns {

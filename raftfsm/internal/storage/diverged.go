@@ -54,7 +54,8 @@ func (r *recovery) quarantineGivenWay() error {
 // Log and snapshots go with the state, because a snapshot may have the same fault.
 func (r *recovery) quarantineDiverged() error {
 	return r.quarantineIfMarked(divergedName, func(to, why string) {
-		r.log.Warn("chronos: this node had diverged; moved its files to quarantine, joining with an empty directory", "moved_to", to, "reason", why)
+		r.log.Warn("chronos: this node had diverged; moved its files to quarantine, joining with an empty directory", "moved_to", to, "reason", why,
+			"advice", "check this node's memory and disk; if they are sound, report a bug in Chronos")
 	})
 }
 

@@ -136,7 +136,8 @@ func (r *recovery) freeSpace() {
 	_ = os.Remove((&logDraft{dir: r.cfg.Dir}).path())
 	_ = os.RemoveAll(filepath.Join(r.cfg.Dir, disk.ScratchDir))
 	if err := errors.Join(store.RemoveUnusedCopies(r.cfg.Dir), r.keepOnlyNewestSnapshot()); err != nil {
-		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err)
+		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err,
+			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 	}
 }
 

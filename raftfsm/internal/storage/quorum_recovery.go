@@ -65,7 +65,8 @@ func (r *recovery) applyPeersFile() error {
 	before := EpochOf(r.conf)
 	conf := r.newMembers.configuration(before.Number()+1, IdentityOf(r.conf))
 	r.log.Warn("chronos: recovering the cluster from the loss of its majority; replacing its members",
-		"members", fmt.Sprintf("%v", r.newMembers), "replaces", fmt.Sprintf("%v", r.conf.Servers), "epoch", EpochOf(conf))
+		"members", fmt.Sprintf("%v", r.newMembers), "replaces", fmt.Sprintf("%v", r.conf.Servers), "epoch", EpochOf(conf),
+		"advice", "make sure that the lost nodes stay stopped; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum")
 	if err := r.replaceConfiguration(conf); err != nil {
 		return err
 	}

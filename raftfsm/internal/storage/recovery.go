@@ -324,7 +324,8 @@ func (r *recovery) choosePlan() (err error) {
 	}
 	if needsRepair := r.plan.reason != ""; needsRepair {
 		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
-			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last)
+			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last,
+			"advice", "unless a crash explains this, check whether the disk is failing")
 	}
 	return r.verifyStateIfPlanned()
 }

@@ -46,7 +46,8 @@ func (r *recovery) replaceState(why string) error {
 	if err != nil {
 		return err
 	}
-	r.log.Warn("chronos: moved state to quarantine; rebuilding it from snapshot and log", "moved_to", to, "reason", why)
+	r.log.Warn("chronos: moved state to quarantine; rebuilding it from snapshot and log", "moved_to", to, "reason", why,
+		"advice", "unless a crash explains this, check whether the disk is failing")
 	return r.openState()
 }
 
@@ -66,7 +67,8 @@ func (r *recovery) quarantineFile(name, why string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}
-	r.log.Warn("chronos: moved damaged file to quarantine", "path", name, "reason", why, "moved_to", to)
+	r.log.Warn("chronos: moved damaged file to quarantine", "path", name, "reason", why, "moved_to", to,
+		"advice", "unless a crash explains this, check whether the disk is failing")
 	if err := os.Rename(filepath.Join(r.cfg.Dir, name), to); err != nil {
 		return err
 	}

@@ -213,7 +213,8 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 			err = fmt.Errorf("belongs to log %q, not %q", logID, s.logID)
 		}
 		if err != nil {
-			s.log.Warn("chronos: ignoring a snapshot that cannot be used", "path", m.ID, "error", err)
+			s.log.Warn("chronos: ignoring a snapshot that cannot be used", "path", m.ID, "error", err,
+				"advice", "check whether the disk is full or failing")
 			continue
 		}
 		good = append(good, m)

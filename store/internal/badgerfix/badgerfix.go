@@ -63,7 +63,8 @@ func inspect(db *badger.DB, private reflect.Value, log *slog.Logger) *Control {
 // require warns of the consequence unless the fields for a work-around were found. It returns found.
 func (c *Control) require(found bool, consequence string) bool {
 	if !found {
-		c.log.Warn("chronos: cannot work around a fault of this version of Badger", "reason", consequence)
+		c.log.Warn("chronos: cannot work around a fault of this version of Badger", "reason", consequence,
+			"advice", "build with the version of Badger in the go.mod of Chronos, and report the version that you had")
 	}
 	return found
 }
