@@ -27,8 +27,8 @@ type JobChange struct {
 	Erased int
 	// Version is the job's version after the change. Versions has its definition.
 	Version uint64
-	// Actor is who asked for it (WithActor): "" if the caller named nobody, "chronos" if a policy
-	// of the job did it.
+	// Actor is who made the change (WithActor), and Note says why. Actor is empty if the caller named nobody, and
+	// "chronos" for a policy of the job.
 	Actor, Note string
 }
 
@@ -44,9 +44,8 @@ var changeKinds = map[store.Changed]EventKind{
 	store.Changed_CHANGED_PAUSED: EventJobPaused, store.Changed_CHANGED_RESUMED: EventJobResumed,
 }
 
-// Changes lists who created, edited, deleted, paused and resumed jobs, newest first. Changes are
-// kept for Job.Retention.Age, also after the job was deleted. For a while after an upgrade from a
-// release that recorded none, Changes returns ErrConflict (docs/compatibility.md#feature-levels).
+// Changes lists who created, edited, deleted, paused and resumed jobs, newest first. Changes are kept for
+// Job.Retention.Age, also after the job was deleted.
 //
 // Without ChangeQuery.Job, the list also has the newest 20 restores (EventRestored), and the erasures (EventErased).
 func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobChange, error] {
@@ -201,14 +200,15 @@ var notableKinds = map[store.NotableKind]ChangeKind{
 type NotableChange struct {
 	ID   string // for paging (NotableChangeQuery.After)
 	Kind ChangeKind
-	// At is when it began, and LastAt when it last had an effect.
+	// At is when the change began, and LastAt when it last had an effect.
 	At, LastAt time.Time
-	// Actor is who asked for it (WithActor): "" if the caller named nobody, "chronos" if a policy of the job did it.
+	// Actor is who made the change (WithActor), and Note says why. Actor is empty if the caller named nobody, and
+	// "chronos" for a policy of the job.
 	Actor, Note string
-	// Count is how many jobs or executions it has changed so far, also if its call was interrupted. A job that a series
+	// Count is how many jobs or executions were changed so far, even if the call was interrupted. A job that a series
 	// changes twice counts twice. For a deployment or a recovery, it is the length of Nodes.
 	Count int
-	// Jobs has the first five jobs that it has reached, and MoreJobs reports whether there are others.
+	// Jobs has the first five affected jobs, and MoreJobs reports whether there are others.
 	Jobs     []string
 	MoreJobs bool
 	// Group is the group that the call has named. Selection describes the call's other filters, such as "job mail,
@@ -220,7 +220,7 @@ type NotableChange struct {
 	// Release is the Options.Release of a deployment, and Nodes has the first 32 nodes that have started it.
 	Release string
 	Nodes   []string
-	// Erased reports whether an erasure has removed a name or a text from it.
+	// Erased reports whether an erasure has removed a name or a text from this entry.
 	Erased bool
 }
 
@@ -232,12 +232,11 @@ type NotableChangeQuery struct {
 	Limit    int          // how many changes the list has at most. Default: no limit
 }
 
-// NotableChanges lists what has changed across jobs, and who did it, newest first: deployments, bulk actions,
-// edits and pauses. It leaves out the creation and routine removal of jobs, so a million such changes do not
-// slow it down. Use Changes for these.
+// NotableChanges lists the audit log, newest first: deployments, bulk actions, edits and pauses, each with its actor.
+// It leaves out the creation and routine removal of jobs, which [Scheduler.Changes] lists. It also leaves out a bulk
+// action that changed nothing, unless that is an erasure.
 //
-// The newest 5,000 changes of each kind are kept, whatever their age, and the newest 20 restores. They are recorded from
-// feature level 6 on. Below it, NotableChanges returns ErrConflict (docs/compatibility.md#feature-levels).
+// The newest 5,000 changes of each kind are kept, whatever their age, and the newest 20 restores.
 func (s *Scheduler) NotableChanges(ctx context.Context, q NotableChangeQuery) iter.Seq2[NotableChange, error] {
 	return func(yield func(NotableChange, error) bool) {
 		list, err := q.start()

@@ -74,9 +74,13 @@ type Options struct {
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by priority and age. A
 	// higher value does not make a cluster prefer this node; see [Placement]. Default 10,000.
 	Concurrency int
-	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps.
-	// An attempt counts with twice its data plus 8 KiB, and not at all with up to 512 bytes. One job gets at
-	// most two thirds, and further attempts wait (docs/limits.md). Default 32 MiB.
+	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps. An
+	// attempt counts with twice its data plus 8 KiB, and not at all with up to 512 bytes. One job gets at most two
+	// thirds, and further attempts wait (docs/limits.md). Default 32 MiB.
+	//
+	// One handler or webhook host gets at most three quarters, and each handler can always run one attempt. Waiting
+	// uses up neither Job.Timeout nor an attempt, but Job.StartDeadline applies. If very many jobs wait for memory,
+	// their attempts show as running, and a crash counts them as lost, which ends them under AtMostOnce.
 	PayloadMemory int
 	// DrainTimeout is how long Run lets attempts finish after its context has ended. Then their
 	// contexts end too. The default of 7 s lets a program whose handlers respect their contexts

@@ -9,8 +9,7 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// These errors can be told apart with errors.Is. The text of an error says what is wrong and
-// what to do about it.
+// Test for these errors with [errors.Is]. docs/troubleshooting.md explains those whose text does not say what to do.
 var (
 	// ErrNotFound means that the job, version or execution does not exist. The text has the ID
 	// that was requested. Scheduler.Jobs lists the existing jobs.
@@ -45,18 +44,17 @@ var (
 	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
 	// Trigger and Backfill with a Key.
 	ErrUncertain = errs.ErrUncertain
-	// ErrDiskFull means that there is not enough free space to write safely, or that file
-	// descriptors or inodes have run out; the text says which. Nothing was changed, unless
-	// ErrUncertain comes with it. Service resumes by itself when there are enough again.
-	// New items and jobs get it long before other writes do; see WarningNoRoom.
+	// ErrDiskFull means that there is not enough free space to write safely, or that file descriptors or inodes have
+	// run out; the text says which. Nothing was changed, unless ErrUncertain comes with it. Service resumes by itself
+	// when the shortage ends. New items and jobs get this error long before other writes do; see WarningNoRoom.
 	ErrDiskFull = errs.ErrDiskFull
 	// ErrLocked means that another process has the directory open, or writes to the store of Backups.Restore.
 	ErrLocked = errs.ErrLocked
 	// ErrCorrupt means that data on disk is damaged and could not be rebuilt. Nothing was
 	// deleted. The text names the file and how to recover.
 	ErrCorrupt = errs.ErrCorrupt
-	// ErrStopped means that this scheduler found a problem that it must not ignore, and
-	// stopped. Reads still work. Fix the cause, then open the directory again.
+	// ErrStopped means that this scheduler has stopped after a fault, such as damaged data or a failed write. Reads
+	// still work. Fix the cause, then open the directory again.
 	ErrStopped = errs.ErrStopped
 	// ErrDiverged means that this node stopped because its state has diverged from that of a
 	// majority after the same log entry. It also matches ErrStopped. Open the node again: New

@@ -26,18 +26,16 @@ const (
 	EventExecutionRetrying  EventKind = "execution.retrying" // also after RetryAfter(d, nil) and Sleep; Execution.Error is empty then
 	EventExecutionEnded     EventKind = "execution.ended"
 	EventExecutionWithdrawn EventKind = "execution.withdrawn" // the job was edited before it started
-	// EventJobOverdue reports that the job has not succeeded within Job.SucceedWithin, as far
-	// as this node knows. It is not a committed change: each node of a cluster detects it by
-	// itself, even without a leader. At, the time at which the job became overdue, is the same
-	// on all nodes.
+	// EventJobOverdue reports that the job has not succeeded within Job.SucceedWithin, as far as this node knows. It is
+	// not a committed change: each node of a cluster detects it by itself, even without a leader. At, the time at which
+	// the job became overdue, is the same on all nodes. A disconnected node first waits for one lease, and after the
+	// clock was set forward, every node waits a minute.
 	//
-	// A node reports it once to each listener, also to one that starts while the job is
-	// overdue. After a clean stop, it does not report again what it reported before. After a
-	// crash it may, with the same At.
+	// A node reports it once to each listener, also to one that starts while the job is overdue. After a clean stop, it
+	// does not repeat its reports, for up to 10,000 jobs. After a crash it may, with the same At.
 	EventJobOverdue EventKind = "job.overdue"
-	// EventGap is not a change. It reports that events are missing here: they are not kept any more, they
-	// were of another scheduler, Restore has replaced the state, or an older release kept none. Read
-	// again what you derive from events. Only EventsAfter sends it.
+	// EventGap reports that events are missing, so reload whatever you derive from events. The events may have expired,
+	// the cursor may be from another scheduler, or Restore may have replaced the state. Only EventsAfter sends it.
 	EventGap EventKind = "gap"
 	// EventRestored is the kind of the JobChange that stands for the restore of a backup. It concerns all jobs,
 	// and names none. Only Changes lists it.
@@ -116,15 +114,15 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 	return sub.ch
 }
 
-// EventsAfter reports the changes after the one with this cursor (Event.Cursor), and then continues
-// like Events. The cursor may come from another node, or from before a restart. An empty one stands
-// for the oldest event that is kept. EventGap says where events are missing.
+// EventsAfter reports the changes after the one with this cursor (Event.Cursor), and then continues like Events. The
+// cursor may come from another node, or from before a restart. An empty cursor stands for the oldest event that is
+// kept. EventGap says where events are missing.
 //
 // Events are kept for Options.Retention.Age, but at most 100,000, or three for each record in the state
 // if that is more.
 //
-// Event.Execution of an earlier change is derived from the ledger. Fields that have changed since then
-// are as they are now, or empty.
+// Event.Execution of an earlier change is derived from the history, so fields that have changed since then have their
+// current values, or are empty.
 //
 // A slow reader delays nothing and loses no committed change. The channel is closed when ctx ends, when
 // the scheduler is closed, and when the events cannot be read.

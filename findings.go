@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Finding is something that needs a person. It ends by itself when its cause is gone.
+// Finding is a problem that needs a person. It ends by itself when its cause is gone.
 type Finding struct {
 	Code     FindingCode
 	Severity Severity
@@ -24,8 +24,32 @@ type Finding struct {
 	Error string
 }
 
-// FindingCode says what a Finding is about, such as "hung" or "failing". docs/findings.md lists the codes. They are stable,
-// and later releases may add some.
+// FindingCode says what a Finding is about, such as "hung" or "failing". docs/monitoring.md#findings lists the codes.
+// They are stable, and later releases may add some.
+//
+// The thresholds depend on a job's usual duration, which is that of the longest successful attempt among its last 20
+// executions. For items and new jobs, the last week of their [Kind] counts, too. A long wait is five minutes, or twice
+// the usual duration if that is longer.
+//
+//   - hung: an attempt has run for ten minutes and for three times the usual duration, or has blocked its job's
+//     schedule for a long wait. [Progress], a checkpoint or a step restarts that time. Without a usual duration, the
+//     limit is Job.Timeout plus ten minutes; for a job without a timeout that reports progress, it is an hour.
+//   - schedule-blocked, parallel-full: the condition has lasted for a long wait.
+//   - attempts-failing: ten attempts of at least three executions have failed in a row, or most of the recent attempts,
+//     or the attempts of most jobs of a kind (at least ten). A single execution counts after five minutes if it has
+//     failed five times, has failed three times while nothing else succeeded, or blocks the schedule.
+//   - failing: a failed run of a schedule counts until the schedule's next success. A failed item counts for 24 hours,
+//     unless it is redriven or dismissed; so does each run of a job with MisfireAll, EveryNode or Parallel.
+//   - dropped: within 24 hours, work exceeded a buffer, a deadline or a catch-up limit, or items with payloads were
+//     skipped although neither Job.TriggerOverlap nor the trigger chose that. Due times that the misfire policy leaves
+//     out count for an hour, if the outage lasted an hour or the job has not run since. A redrive, backfill or
+//     dismissal ends the finding.
+//   - capacity, concurrency-key, memory, group-behind, behind: work has had a long wait, and will not be done within
+//     five minutes. Waiting for Concurrency.Rate counts only if the backlog still grows after six hours. Waiting for
+//     RatePerGroup never counts.
+//   - slower: in the last five minutes or five attempts, a kind took twice its earlier median, at least 100 ms more,
+//     and longer than its spread explains. The earlier median is that of the older half of its last week.
+//   - not-running: no node has been in Run for 30 seconds while work is due, or for five minutes while work is planned.
 type FindingCode string
 
 // Severity says how urgent a Finding is.
@@ -47,12 +71,20 @@ type Subject struct {
 	Execution string // an Execution.ID
 }
 
-// Findings returns what needs a person, most urgent first, and nothing if all is well. The dashboard, the command and the
-// metrics show the same, and the log says when a finding begins and ends.
+// Findings returns the problems that need a person, most urgent first, and nothing if all is well. The dashboard, the
+// command and the metrics show the same findings. The log reports the beginning and end of each within a few minutes.
+// If a finding returns within 30 minutes, its next end is logged only after 30 minutes without it.
 //
-// Its cost has a bound, however many jobs and executions there are. If many findings have the same code, the last of them
-// has no Subject, and counts those that are left out. In a cluster, each node knows the findings about all work, but only
-// those about its own disk and backups. See docs/findings.md.
+// One cause gives one finding, so a job that hangs is not also overdue. More than five jobs or groups of one kind with
+// the same problem share a finding. The list has ten findings for each code and severity, and the first of each further
+// kind. One more finding, without a Subject, counts the rest.
+//
+// The cost of a call is bounded. It reads some thousand entries of a long list, such as the paused jobs, and the next
+// call continues from there; Chronos then makes a call each minute by itself. So 100,000 harmless pauses can delay a
+// finding by an hour, but cannot hide it.
+//
+// In a cluster, each node reports only its own disk, backups and stuck handlers. Only the leader reports "crowd" and
+// the jobs that cannot be scheduled.
 func (s *Scheduler) Findings(ctx context.Context) ([]Finding, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err

@@ -116,8 +116,8 @@ type Job struct {
 	// If several items of the group have failed, the pause ends when the last of them is repaired. If retention has
 	// removed one of them, only ResumeGroup ends the pause.
 	PauseGroupOnFailure bool
-	// RunOnFullDisk lets the job start while the disk is so full that no other job does.
-	// It is for jobs that report the condition or delete files. See
+	// RunOnFullDisk lets the job start while the disk is so full that no other job does. It is for jobs that report the
+	// condition or delete files. The disk reserve lasts for a few thousand small executions. See
 	// docs/operations.md#full-disk.
 	RunOnFullDisk bool
 	// SucceedWithin is how long the job may go without a success before it is overdue. An

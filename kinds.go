@@ -11,12 +11,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// KindOther is the name of the kind that collects the remaining jobs once there are kinds for 200 handlers, or
-// for 100 hosts of webhooks.
+// KindOther is the name of the kind that collects the remaining jobs once there are kinds for 200 handlers, or for 100
+// hosts of webhooks. Such a job stays in KindOther until it is edited. At the limit, Chronos drops a kind that has no
+// jobs to make room, once a day has passed since its last job was put.
 const KindOther = "*"
 
 // Kind is a kind of work: all jobs with one handler, or all webhooks to one host. Its numbers are those of the whole
-// cluster, and the same on every node.
+// cluster, and the same on every node. After a job gets another handler, some of its waiting executions still count
+// under the old kind.
 type Kind struct {
 	// Name is the name of the handler, or "webhook:" and the host, or KindOther. The host of a secret URL is left
 	// out. If the name of a handler could be mistaken for one of the other forms, it gets the prefix "handler:".
@@ -29,7 +31,7 @@ type Kind struct {
 	// group or one that waits for its rate, and executions behind one that a pause holds. WaitingInstant counts the
 	// items whose time has passed while their job is paused.
 	Waiting map[Waiting]int
-	// Since is when the oldest of the backlog was due, to the second. It is zero without a backlog.
+	// Since is when the oldest execution of the backlog was due, to the second. It is zero without a backlog.
 	Since time.Time
 	// Growth is how fast the backlog grows, in executions a second. It covers the last five minutes, or the time
 	// since the backlog peaked if that is shorter. If it is negative, DoneAt is when the backlog ends at that
@@ -50,9 +52,6 @@ type Kind struct {
 
 // Kinds lists the kinds of work that have jobs or unfinished executions, or that have done something in the last week,
 // sorted by name. Its cost does not depend on the number of jobs or executions.
-//
-// For a while after an upgrade, Kinds returns ErrConflict (docs/compatibility.md#feature-levels). So do Activity,
-// JobsOfKind, and a Query with a Kind.
 func (s *Scheduler) Kinds(ctx context.Context) (list []Kind, err error) {
 	err = s.eachKind(ctx, "", s.now(), func(r *store.Reader, name string, p kinds.Present) error {
 		sum, err := kinds.Summarize(r, p)
@@ -164,7 +163,7 @@ func (s *Scheduler) JobsOfKind(ctx context.Context, kind, after string) iter.Seq
 	}
 }
 
-// Activity is what has happened between two times. Retention does not change it.
+// Activity has the statistics of the executions between two times. Retention does not change them.
 type Activity struct {
 	From, To time.Time
 	// Ended counts the executions that have ended, by status. A redriven execution counts each time that it ends.
@@ -195,8 +194,8 @@ type ActivityQuery struct {
 	Step time.Duration
 }
 
-// Activity returns what has happened in each step of a query, oldest first. The last step ends with the present minute
-// or hour. The numbers are those of the whole cluster, and survive restarts.
+// Activity returns the statistics for each step of a query, oldest first. The last step ends with the present minute or
+// hour. The numbers are those of the whole cluster, and survive restarts.
 func (s *Scheduler) Activity(ctx context.Context, q ActivityQuery) ([]Activity, error) {
 	now := s.now()
 	series, err := q.series(now)

@@ -8,8 +8,7 @@ import (
 	"unicode"
 )
 
-// Selector picks jobs that have all of these labels with these values. An empty one picks every
-// job.
+// Selector picks jobs that have all of these labels with these values. An empty Selector picks every job.
 type Selector map[string]string
 
 func (sel Selector) matches(labels map[string]string) bool {
@@ -21,9 +20,8 @@ func (sel Selector) matches(labels map[string]string) bool {
 	return true
 }
 
-// LabelQuery selects jobs by their labels, as a selector in Kubernetes does. ParseLabels makes one,
-// and JobsMatching and Query.Labels use it.
-// The zero LabelQuery selects all jobs.
+// LabelQuery selects jobs by their labels, as a selector in Kubernetes does. [ParseLabels] creates it, and
+// [Scheduler.JobsMatching] and Query.Labels use it. The zero LabelQuery selects all jobs.
 type LabelQuery struct{ terms []labelTerm }
 
 // ParseLabels reads a selector as in Kubernetes: requirements that are separated by commas. A job

@@ -46,14 +46,13 @@ func (s *Scheduler) Jobs(ctx context.Context, sel Selector) iter.Seq2[Job, error
 	return s.JobsAfter(ctx, sel, "")
 }
 
-// JobsAfter is Jobs for paging: it begins after the given ID. A job with that ID need not
-// exist. It takes labels as values, of any size; JobsMatching takes a text that a person has typed.
+// JobsAfter is [Scheduler.Jobs] for paging: it begins after the given ID, which need not exist.
 func (s *Scheduler) JobsAfter(ctx context.Context, sel Selector, id string) iter.Seq2[Job, error] {
 	return s.jobs(ctx, sel.matches, id)
 }
 
-// JobsMatching lists the jobs that a selector as in Kubernetes picks (ParseLabels), sorted by ID. It
-// begins after the ID after, or with the first job if that is empty.
+// JobsMatching lists the jobs that match a label selector (see [ParseLabels]), sorted by ID. It begins after the ID
+// after, or with the first job if that is empty.
 func (s *Scheduler) JobsMatching(ctx context.Context, q LabelQuery, after string) iter.Seq2[Job, error] {
 	return s.jobs(ctx, q.Matches, after)
 }
@@ -149,7 +148,7 @@ func (s *Scheduler) versionFrom(id string, n uint64, v *store.Version) Version {
 	}
 }
 
-// Execution returns one record of the ledger.
+// Execution returns the execution with this ID, or [ErrNotFound].
 func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error) {
 	if err := s.begin(ctx); err != nil {
 		return Execution{}, err
@@ -198,7 +197,8 @@ func executionOfRow(row ledger.Row) Execution {
 	return x
 }
 
-// Query selects records of the ledger: those that match all of its fields. The zero Query selects all.
+// Query selects the records of the history (executions, and due times at which nothing ran) that match all of its
+// fields. The zero Query selects all.
 //
 // An index finds the records, so a list costs little more than what it returns. After an upgrade or a
 // restore, a query without Job may read every job until that index is built.
@@ -218,7 +218,7 @@ type Query struct {
 	// ErrorGroup selects the records with this ErrorGroup.Pattern, or with the pattern of this error. It has no
 	// index, so name a Stage, too.
 	ErrorGroup string
-	// Error selects the records whose Execution.Error contains this text, in any case. It has no index either.
+	// Error selects the records whose Execution.Error contains this text, ignoring case. It has no index either.
 	Error string
 	// Origin selects records with this origin. Default: all.
 	Origin Origin
@@ -229,8 +229,8 @@ type Query struct {
 	// are left out. Use them to ask what has failed recently: a trigger is due when it is made, which may be
 	// days before it runs.
 	EndedFrom, EndedTo time.Time
-	// Group and Key select the triggers with this TriggerRequest.Group or TriggerRequest.Key. Key also finds one
-	// that has another key by now, because of TriggerRequest.Replace.
+	// Group and Key select the triggers with this TriggerRequest.Group or TriggerRequest.Key. Key also finds an item
+	// whose key TriggerRequest.Replace has changed.
 	Group, Key string
 	// After is the ID of the last record that the caller has seen, for paging.
 	After string
@@ -238,7 +238,7 @@ type Query struct {
 	Limit int
 }
 
-// Executions lists records of the ledger, newest due time first.
+// Executions lists the executions that a query selects, newest due time first.
 func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution, error] {
 	return func(yield func(Execution, error) bool) {
 		selected, err := q.ledger()
@@ -401,8 +401,6 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 //
 // Without Query.Job, the result is the latest such time of any job. A query by key, by group or for failures
 // often reaches further back, because retention keeps these executions longer.
-//
-// Only removals from feature level 6 on count. Below it, PrunedUpTo returns ErrConflict (docs/compatibility.md#feature-levels).
 func (s *Scheduler) PrunedUpTo(ctx context.Context, q Query) (time.Time, error) {
 	if err := s.begin(ctx); err != nil {
 		return time.Time{}, err
@@ -458,7 +456,7 @@ func prunedUpTo(p *store.Pruned, q ledger.Query) int64 {
 	return upTo
 }
 
-// JobCondition is something about the state of a job by which JobsWith finds it. A job can have several.
+// JobCondition is a state by which [Scheduler.JobsWith] finds jobs. A job can have several.
 type JobCondition string
 
 // The conditions.

@@ -14,14 +14,15 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Pause stops the job's schedule. Until Resume, it also holds each execution that has not started
-// and has a time (TriggerRequest.At) or a group, follows another job, or is a trigger of a job with
-// Parallel. Other executions continue,
-// and a plain Trigger works: PauseWith can hold those, too. The note, at most 1 KiB, says why.
+// Pause stops the job's schedule until [Scheduler.Resume]. The note, at most 1 KiB, says why.
 //
-// Pausing a paused job changes nothing, with two exceptions. A pause with an end (PauseOptions.Until)
-// loses that end. A job that paused itself (Job.PauseOnFailure) can still become overdue
-// (Job.SucceedWithin). Pausing it stores the note, and ends the alarm.
+// The pause also holds the executions that have not started if they have a time (TriggerRequest.At) or a group, follow
+// another job, or are items of a job with Parallel. Other executions continue, and other triggers still run. To hold
+// everything, call [Scheduler.PauseWith] with HoldAll.
+//
+// Pausing a paused job changes nothing, with two exceptions. A pause with an end (PauseOptions.Until) loses that end.
+// If the job has paused itself (Job.PauseOnFailure), Pause stores the note, and the job stops counting as overdue
+// (Job.SucceedWithin).
 func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
 	return s.pause(ctx, id, PauseOptions{Note: note}, checkText("note", note, maxNote))
 }
@@ -42,9 +43,9 @@ type PauseOptions struct {
 	// The newest call counts: it gives a paused job another end, or without Until takes the end away. If the
 	// job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume.
 	Until time.Time
-	// HoldAll lets no attempt of the job start: plain triggers, backfills and retries wait, too.
-	// Running attempts continue. Trigger still accepts work, and the overlap policy skips none
-	// of what is held. The hold lasts until the pause ends, even if the job is paused again without it.
+	// HoldAll lets no attempt of the job start: plain triggers, backfills and retries wait, too. Running attempts
+	// continue. Trigger still accepts work, and the overlap policy skips no held item. The hold lasts until the pause
+	// ends, even if the job is paused again without it.
 	HoldAll bool
 	// Note says why. At most 1 KiB.
 	Note string
@@ -104,9 +105,8 @@ func (o PauseOptions) command(id string) *raftfsm.Command {
 	return &raftfsm.Command{Note: o.Note, Body: &raftfsm.Command_Pause{Pause: body}}
 }
 
-// SkipRun skips the job's next run. due is when that is, as the caller has seen it in
-// JobState.NextDue. The ledger records it as skipped, with ReasonRequest. Resume takes the
-// request back.
+// SkipRun skips the job's next run. Pass the run's due time, as read from JobState.NextDue. The history records the run
+// as skipped, with ReasonRequest. Resume takes the request back.
 //
 // If that run is not the next one any more, SkipRun returns ErrConflict. Chronos commits a run
 // up to a second before it is due.
@@ -160,8 +160,8 @@ func (s *Scheduler) PauseAll(ctx context.Context, sel Selector, note string) (in
 	return s.pauseAll(ctx, sel, PauseOptions{Note: note}, checkText("note", note, maxNote))
 }
 
-// PauseAllWith is PauseAll with options. They also apply to the jobs that are paused already, which it
-// does not count.
+// PauseAllWith is PauseAll with options. The options also apply to jobs that are already paused, but the result does
+// not count those jobs.
 func (s *Scheduler) PauseAllWith(ctx context.Context, sel Selector, o PauseOptions) (int, error) {
 	return s.pauseAll(ctx, sel, o, o.check(s.now()))
 }

@@ -19,12 +19,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how
-// many it has canceled or asked to end, also with an error. If the query selects pending executions and no
-// running ones, it leaves those whose first attempt starts meanwhile.
+// CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how many it
+// has canceled or asked to end, even if it fails partway. If the query selects pending executions and no running ones,
+// it leaves those whose first attempt starts meanwhile.
 //
-// It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
-// to cancel everything, name both statuses. For one group, use CancelGroup: an empty Query.Group selects all.
+// It works in batches, newest first, while other calls and jobs go on. It refuses a Query without any filter; to cancel
+// everything, name StatusPending and StatusRunning. For one group, use CancelGroup: an empty Query.Group selects all.
 func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
@@ -55,13 +55,13 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	return n, err
 }
 
-// RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails
-// again meanwhile is not repeated. It returns how many it has redriven, also with an error. If a job is busy,
-// its executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace),
-// dismissed executions, and those that Redrive refuses, for example because their job is deleted.
+// RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails again
+// meanwhile is not repeated. It returns how many it has redriven, even if it fails partway. If a job is busy, its
+// executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace), dismissed
+// executions, and those that Redrive refuses, for example because their job is deleted.
 //
-// Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
-// other calls and jobs go on. It refuses a Query that selects by nothing.
+// Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in
+// batches, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
@@ -92,12 +92,12 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	return n, err
 }
 
-// RetryNow starts the next attempts of executions without their delay. It applies to the executions that the
-// query selects when the call begins, if they wait after a failure, a lost attempt or RetryAfter. It does not
-// end a Sleep. It returns how many executions it has changed, also with an error.
+// RetryNow starts the next attempts of executions without their delay. It applies to the executions that the query
+// selects when the call begins, if they wait after a failure, a lost attempt or RetryAfter. It does not end a Sleep. It
+// returns how many executions it has changed, even if it fails partway.
 //
-// An execution keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow works in steps,
-// oldest first, while other calls and jobs go on. It refuses a Query that selects by nothing.
+// An execution keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow
+// works in batches, oldest first, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
@@ -117,16 +117,16 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	})
 }
 
-// DismissAll notes that the failures which the query selects need no repair, such as a mail to an address that does
-// not exist. It also applies to work that never ran: StatusSkipped, StatusMissed and StatusDropped. It returns how
-// many executions it has dismissed, also with an error. Name the operator with WithActor, for NotableChanges.
+// DismissAll notes that the failures which the query selects need no repair, such as a mail to an address that does not
+// exist. It also applies to work that never ran: StatusSkipped, StatusMissed and StatusDropped. It returns how many
+// executions it has dismissed, even if it fails partway. Name the operator with WithActor, for NotableChanges.
 //
-// A dismissed execution keeps its status, and RedriveAll leaves it; Redrive runs it. It is no unrepaired failure
-// and causes no finding, unless it fails again. Dismissing a job's last failure sets JobState.Failures to 0. If
+// A dismissed execution keeps its status, and RedriveAll skips it; Redrive runs it. It does not count as an unrepaired
+// failure and causes no finding, unless it fails again. Dismissing a job's last failure sets JobState.Failures to 0. If
 // retention has removed that execution, select by Query.Job alone.
 //
-// DismissAll does not change what runs: a pause after a failure stays, and Job.PauseAfterFailures goes on counting.
-// It works in steps, while other calls and jobs go on. It refuses a Query that selects by nothing.
+// DismissAll does not change what runs: a pause after a failure stays, and Job.PauseAfterFailures goes on counting. It
+// works in batches, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) DismissAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
@@ -294,9 +294,10 @@ func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []
 
 // ErrorGroup stands for executions whose errors differ only in numbers, IDs, addresses and one name.
 type ErrorGroup struct {
-	// Pattern is the first line of their errors, with * for each word that has a digit or an @, except for codes as
-	// in "status 503" and ports as in "dial tcp *:25". Where the errors differ in a name, such as a tenant's, it has
-	// @name. For a failure without an error, it is the status. Query.ErrorGroup selects by it.
+	// Pattern is the first line of their errors, with * for each word that has a digit or an @, except for codes as in
+	// "status 503" and ports as in "dial tcp *:25". Where the errors differ in a name, such as a tenant's, it has
+	// @name. Two different names are enough if they are the groups of their items, or follow a word such as "tenant";
+	// otherwise it takes ten. For a failure without an error, it is the status. Query.ErrorGroup selects by it.
 	Pattern string
 	Count   int
 	Jobs    map[string]int // how many of them each job has

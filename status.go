@@ -38,10 +38,9 @@ type NodeStatus struct {
 	PayloadMemory int
 	ShortOfMemory []string
 
-	// The next four fields are set in a cluster. Leader is the name of the leader, as far as
-	// this node knows, and Leading reports whether this node is it. Members lists the nodes by
-	// name. LastContact is when this node last heard from a leader with a majority; a leader
-	// sets it for itself.
+	// The next four fields are set in a cluster. Leader is the name of the leader, as far as this node knows, and
+	// Leading reports whether this node is the leader. Members lists the nodes by name. LastContact is when this node
+	// last heard from a leader with a majority; a leader sets it for itself.
 	Leader      string
 	Leading     bool
 	Members     []Member
@@ -52,12 +51,12 @@ type NodeStatus struct {
 	// NextDue is the earliest time at which something is due in the whole cluster, including
 	// retries and start deadlines. It is zero if nothing is.
 	NextDue time.Time
-	// Behind is how late Chronos starts jobs because more is due than it can record at once, as when a
-	// million are due at 09:00. None is missed for that. It is zero up to a second. In a cluster, only the
-	// leader knows it.
+	// Behind is how late Chronos starts jobs because more is due than it can record at once, as when a million are due
+	// at 09:00. No due time is missed because of this delay. Behind is zero if the delay is at most a second. In a
+	// cluster, only the leader knows it.
 	Behind time.Duration
-	// Waiting counts the backlog: the executions that are due and have not started, whatever they wait for. Below
-	// feature level 6, it has only those that wait for capacity or at a concurrency key. Kinds says more.
+	// Waiting counts the backlog: the executions that are due and have not started, whatever they wait for.
+	// Scheduler.Kinds has more detail.
 	Waiting []Backlog
 	// Overdue is how many jobs have not succeeded within Job.SucceedWithin, as far as this node
 	// knows. OverdueJobs names those that have been overdue longest, at most 100.
@@ -83,8 +82,7 @@ type NodeStatus struct {
 	Recovered                       string // what New had to repair, empty if nothing
 	// Backup is the state of the automatic backups, nil unless Options.Backups has the scheduler write some.
 	Backup *BackupStatus
-	// Restored is the newest restore that has led to this state, nil if there was none. A restore is recorded
-	// from feature level 5 on.
+	// Restored is the newest restore that has led to this state, nil if there was none.
 	Restored *Restored
 	// Cursor is where EventsAfter continues with what happens after this status.
 	Cursor string
@@ -357,6 +355,17 @@ const (
 	// WarningNoRoom means that new items and jobs get ErrDiskFull, because the state is as large as the disk allows.
 	// The backlog runs, and repairs work. Nodes names the node with the least room. A single process can have this
 	// warning, too.
+	//
+	// Define, Func, Declare, jobs with RunOnFullDisk and a repeated trigger with a stored key still work. If the state
+	// grows further, a failed attempt keeps only 40 bytes of its error, followed by "[cut: disk full]", and no stack,
+	// log or output. Its execution keeps only its first and its newest attempt.
+	//
+	// At two fifths of the room (docs/limits.md#disk-space), a success waits if its output exceeds both 512 bytes and
+	// its payload. At 45%, so does the failure of an item below 8 KiB. A waiting result keeps its slot; if other work
+	// needs the slot, cancel the job's executions.
+	//
+	// On such a disk, a node keeps one snapshot instead of two, or for a time none. Without a snapshot, it cannot bring
+	// a lagging member up to date; enlarge the volume if the quorum needs that member.
 	WarningNoRoom WarningKind = "no_room"
 )
 

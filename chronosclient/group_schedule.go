@@ -29,11 +29,12 @@ type GroupSchedule[T any] struct {
 	PayloadHidden bool
 	NextDue       time.Time  // zero if nothing is due at present
 	Paused        bool       // the group or its job is paused
-	Last          *Execution // that has run and ended last, nil if there is none; Schedules leaves out its Output
+	Last          *Execution // the last run that has ended, nil if there is none; Schedules leaves out its Output
 }
 
-// Schedule gives a group its own schedule in a job, or replaces that and its payload, as chronos.Scheduler.Schedule does.
-// An empty payload stands for the job's. It returns the next due time, and needs the action trigger.
+// Schedule gives a group its own schedule in a job, or replaces the schedule and its payload, as
+// chronos.Scheduler.Schedule does. An empty payload stands for the job's. It returns the next due time, and needs the
+// action trigger.
 func (c *Client) Schedule(ctx context.Context, job, group, schedule string, payload []byte) (next time.Time, err error) {
 	g := GroupSchedule[[]byte]{Group: group, Schedule: schedule, Payload: payload}
 	if err := cmp.Or(checkJob("job", job), checkSchedule(g)); err != nil {
@@ -158,14 +159,14 @@ func (j *TypedJob[T]) Unschedule(ctx context.Context, group string) error {
 	return j.client.Unschedule(ctx, j.id, group)
 }
 
-// ScheduleOf is [Client.ScheduleOf] with a typed payload. If the payload is no T, it returns the other fields with
-// ErrInvalid.
+// ScheduleOf is [Client.ScheduleOf] with a typed payload. If the payload does not decode as a T, it returns the other
+// fields with ErrInvalid.
 func (j *TypedJob[T]) ScheduleOf(ctx context.Context, group string) (GroupSchedule[T], error) {
 	return typedSchedule[T](j.client.ScheduleOf(ctx, j.id, group))
 }
 
-// Schedules is [Client.Schedules] with typed payloads. A schedule whose payload is no T comes with ErrInvalid, and the
-// list goes on.
+// Schedules is [Client.Schedules] with typed payloads. A schedule whose payload does not decode as a T comes with
+// ErrInvalid, and the list goes on.
 func (j *TypedJob[T]) Schedules(ctx context.Context, after string) iter.Seq2[GroupSchedule[T], error] {
 	return func(yield func(GroupSchedule[T], error) bool) {
 		for stored, err := range j.client.Schedules(ctx, j.id, after) {

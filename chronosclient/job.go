@@ -31,8 +31,9 @@ type Job struct {
 	MaxRuns     int           // ends the schedule after this many runs; default: no limit
 	RemoveAfter bool          // deletes the job when its schedule and its executions have ended
 
-	// More has the other fields of the definition, such as "webhook" or "priority", as docs/http.md names them. Get and Put
-	// fill it in their results, so you can change such a result and put it without losing these fields.
+	// More has the other fields of the definition, such as "webhook" or "priority", as chronoshttp/openapi.json names
+	// them. Get and Put fill it in their results, so you can change such a result and put it without losing these
+	// fields.
 	More map[string]json.RawMessage
 
 	// Note is stored with the version that Put creates.

@@ -58,7 +58,7 @@ func (p pageJSON) isComplete() bool { return p.Items != nil }
 
 // Executions lists executions, the newest due time first, without their outputs and logs. It reads further pages as the
 // loop goes on, and ends after an error. Its first page sees all earlier writes, which costs the scheduler a write. It
-// needs the action read, and leaves out the jobs for which the caller lacks that.
+// needs the action read, and leaves out the jobs that the caller may not read.
 func (c *Client) Executions(ctx context.Context, q Query) iter.Seq2[Execution, error] {
 	return func(yield func(Execution, error) bool) {
 		query := q.values()

@@ -87,10 +87,56 @@ func (c *call) requireEnabled() error {
 const AllJobs = "*"
 
 // Access is what Config.Authorize allows or refuses. The handler first asks about the request as a whole, and then
-// about each other job that the request uses or shows. A list leaves out the jobs that the caller may not read. The page
-// about [access] lists what each request asks.
+// about each other job that the request uses or shows. A list leaves out the jobs that the caller may not read.
 //
-// [access]: https://github.com/chronos-go/chronos/blob/main/docs/http.md#access
+// The rest of this comment matters only if some callers may use only some jobs. Refuse [AllJobs] to those callers, and
+// check the labels, concurrency keys and webhooks of their definitions, as the example does.
+//
+// # What a caller sees
+//
+// Any error of Authorize hides a job from lists, counts, events and findings, even [ErrUnauthenticated]. To learn why a
+// job is missing, set Config.Logger to the level Debug.
+//
+//   - Without AllJobs, /kinds, /activity, the backups, a recovery and the removal of a member answer 403. /cluster
+//     leaves out the queues, and /findings the findings about a kind with several jobs. /changes:notable leaves out a
+//     change unless it names all its jobs, and the caller may read them all.
+//   - A trigger with the parameter wait also needs [ActionRead] for its job. Payload previews need [ActionPayload] for
+//     each execution.
+//   - A call that changes many executions first asks about each job. If Authorize refuses a job that the caller may
+//     read, the answer is 403. The executions of unreadable jobs are skipped.
+//   - The dashboard, "chronos status", "chronos why" and the event "status" need requests without a Job. These requests
+//     reveal the nodes with their addresses, labels and load, the sizes of state and disk, and the state of backups.
+//     Event IDs and fencing tokens tell every caller how busy the scheduler is.
+//
+// No index finds the jobs of one team, so a list or count without AllJobs may read the records of all jobs. If you have
+// very many jobs, let such callers name a job or a period.
+//
+// # What a definition may use
+//
+// For a put or a rollback, the handler asks again with Definition set, and then about each other job that the
+// definition uses. The caller needs:
+//
+//   - for a handler that belongs to another job, the same action for that job;
+//   - for Follow.Job, ActionRead or the same action for that job, and for Follow.Labels one of the two for AllJobs;
+//   - for a concurrency key, the same action for AllJobs, or for each job that has the key.
+//
+// A put needs no permission to keep its handler with the same payload, or its key with the same limit and rate. A
+// rollback always needs both permissions, and Follow is checked each time.
+//
+// A handler from Func or Define belongs to the job of that call. A handler from Handle belongs to no job, so everybody
+// may use it unless you refuse the Definition. A handler that the answering node lacks belongs to the job of the same
+// name, even if there is no such job. To share such a handler, allow an Access whose Job and Definition.Handler are
+// both that name. Share only names that no job has, because a definition could then follow that job. If Job.Handler
+// gives the function of a Define another name, refuse that name to the same callers as the job.
+//
+// A job with a label starts the jobs that follow this label, and passes them its output. So refuse a Definition that
+// adds, changes or removes another team's label, compared with the stored job. An edit of a declared job must keep the
+// label chronos.owner. Likewise, refuse new concurrency keys of other teams. If you check keys and Follow.Labels
+// yourself, you can allow AllJobs wherever Definition is set.
+//
+// Authorize is asked when a definition is stored, not when the job runs. If your program gives a team's job the handler
+// of another job, the team can call that handler with any payload. If the team's job follows another job, the team sees
+// when the other job has ended.
 type Access struct {
 	Action    Action
 	Job       string // empty: the request names none, as a list of all jobs does

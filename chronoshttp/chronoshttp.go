@@ -56,8 +56,8 @@ type Config struct {
 	TrustedOrigins []string
 	// NoDashboard serves only the API.
 	NoDashboard bool
-	// AllowBackup lets callers whom Authorize allows ActionBackup download a backup. It has what no
-	// other call shows: the secrets of webhooks. Default: nobody can.
+	// AllowBackup lets callers whom Authorize allows ActionBackup download a backup. A backup contains the secrets of
+	// webhooks, which no other call shows. Default: nobody can.
 	AllowBackup bool
 	// AllowPayloads lets callers whom Authorize allows ActionPayload read the payloads of triggers and of
 	// groups' schedules. Default: nobody can.
@@ -157,8 +157,7 @@ func configError(field, reason string) error {
 // wait for them, so pass Close to http.Server.RegisterOnShutdown. Other requests continue.
 func (h *Handler) Close() { h.end() }
 
-// ServeHTTP serves a request: a call of the API, or a file of the dashboard. It refuses requests
-// that the page of another site may have made with the credentials of a user.
+// ServeHTTP serves a request: a call of the API, or a file of the dashboard. It refuses cross-site request forgery.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	secure(w.Header())
 	if h.allowOrigin(w, r) {

@@ -26,8 +26,8 @@ type Options struct {
 	// Propagator writes the trace context to the headers of webhooks. Default: W3C Trace Context
 	// (traceparent, tracestate), whatever the global one is.
 	Propagator propagation.TextMapPropagator
-	// MaxLinked is for how many executions the newest attempt is remembered, so that the next
-	// one can be linked to it. Default 10,000.
+	// MaxLinked is how many executions' newest spans are remembered, so that their next attempts can link to them.
+	// Default 10,000.
 	MaxLinked int
 	// MaxJobs is how many jobs have series of their own. Default 500; -1 stands for none. If there
 	// are more jobs, declared, failing and overdue ones come first, and others follow in the order of
@@ -90,7 +90,7 @@ func (t *Telemetry) Around(ctx context.Context, c chronos.Call) (context.Context
 	}
 }
 
-// Observe lets metrics include the state of a scheduler, whenever they are collected, until Close.
+// Observe reports the state of a scheduler as metrics, until [Telemetry.Close].
 func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

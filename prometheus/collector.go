@@ -21,6 +21,9 @@ type Options struct {
 	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
 	// Refresh is the maximum age of the values for single jobs and for kinds of work. Default 15 s.
+	//
+	// A scrape waits at most 250 ms for a search, such as that for tens of thousands of failing jobs. A longer search
+	// continues in the background, and is repeated after 20 times its duration, so its values can be older.
 	Refresh time.Duration
 	// LatenessBuckets and DurationBuckets are the bounds of the histograms, in seconds. Default:
 	// from 5 ms to 5 min, and from 10 ms to 6 h.

@@ -1,5 +1,5 @@
-// Chronos asks a scheduler what it does, tells it what to do, and helps to write its jobs. It uses
-// the HTTP API of a running program, or reads the directory of a program that is not running.
+// Chronos inspects and controls a scheduler, and checks schedules and job files. It uses the HTTP API of a running
+// program, or reads the directory of a program that is not running.
 //
 //	go install github.com/chronos-go/chronos/cmd/chronos@main
 //	chronos --help
