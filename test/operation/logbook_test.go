@@ -26,12 +26,12 @@ type logLine struct {
 	fields        map[string]any
 }
 
-// String is the line without what differs from run to run.
+// String is the line without what differs from run to run, and without the advice (see TestWarningsHaveAdvice).
 func (l logLine) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s", l.level, strings.TrimPrefix(l.message, "chronos: "))
 	for _, key := range slices.Sorted(maps.Keys(l.fields)) {
-		if key != "stack" && key != "token" {
+		if key != "stack" && key != "token" && key != "advice" {
 			fmt.Fprintf(&b, " %s=%v", key, l.fields[key])
 		}
 	}
