@@ -107,7 +107,7 @@ func (a *Agent) adjustLimits(limits jobLimits, shortage *lasting.Condition) (set
 	a.shortJobs.Store(&jobs)
 	if len(jobs) > 0 {
 		shortage.Warn(a.log, "chronos: payloads fill Options.PayloadMemory; starting further attempts as handlers return", "job", jobs[0],
-			"advice", "if the backlog grows, add nodes or raise Options.PayloadMemory; see https://github.com/chronos-go/chronos/blob/main/docs/limits.md#payloads-in-memory")
+			"advice", "if the backlog grows, add nodes or raise that option; see https://github.com/chronos-go/chronos/blob/main/docs/limits.md#payloads-in-memory")
 	} else {
 		shortage.End(a.log, "chronos: attempts no longer wait for memory")
 	}
