@@ -15,5 +15,5 @@ COPY --from=build /chronos /chronos
 COPY --from=build --chown=65532:65532 /volume /var/lib/chronos
 COPY --from=build --chown=65532:65532 /volume /var/backups/chronos
 USER 65532:65532
-EXPOSE 7946 8080
+EXPOSE 7946 8080 8082
 ENTRYPOINT ["/chronos"]

@@ -11,9 +11,11 @@ services:
     deploy:
       replicas: 3
     restart: unless-stopped
+    stop_grace_period: 30s
     environment:
       CHRONOS_PEERS: chronos:7946 # the name of a service has the address of each replica
       CHRONOS_SECRETS: ${CHRONOS_SECRETS:?make one with openssl rand -base64 32}
+      CHRONOS_CLIENT_TOKEN: ${CHRONOS_CLIENT_TOKEN:-} # for chronosclient, at http://chronos:8082
       CHRONOS_BACKUPS: /var/backups/chronos
     volumes:
       - /var/lib/chronos

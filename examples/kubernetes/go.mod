@@ -5,7 +5,10 @@ go 1.26.0
 require (
 	github.com/chronos-go/chronos v0.0.0-20261231145125-8307b3832901
 	github.com/chronos-go/chronos/backup/s3store v0.0.0-20261231145125-8307b3832901
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20261231145125-8307b3832901
 	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261231145125-8307b3832901
+	github.com/chronos-go/chronos/prometheus v0.0.0-20261231145125-8307b3832901
+	github.com/prometheus/client_golang v1.24.1
 	k8s.io/api v0.36.6
 	k8s.io/apimachinery v0.36.6
 	sigs.k8s.io/yaml v1.6.0
@@ -15,6 +18,7 @@ require (
 	code.dny.dev/ssrf v0.3.0 // indirect
 	github.com/adhocore/gronx v1.20.4 // indirect
 	github.com/armon/go-metrics v0.4.1 // indirect
+	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/boltdb/bolt v1.3.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/dgraph-io/badger/v4 v4.9.6 // indirect
@@ -44,8 +48,12 @@ require (
 	github.com/minio/minio-go/v7 v7.3.0 // indirect
 	github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd // indirect
 	github.com/modern-go/reflect2 v1.0.3-0.20250322232337-35a7c28c31ee // indirect
+	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/philhofer/fwd v1.2.0 // indirect
 	github.com/planetscale/vtprotobuf v0.6.0 // indirect
+	github.com/prometheus/client_model v0.6.3 // indirect
+	github.com/prometheus/common v0.71.0 // indirect
+	github.com/prometheus/procfs v0.21.1 // indirect
 	github.com/rs/xid v1.6.0 // indirect
 	github.com/tinylib/msgp v1.6.4 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
@@ -55,8 +63,8 @@ require (
 	go.opentelemetry.io/otel v1.41.0 // indirect
 	go.opentelemetry.io/otel/metric v1.41.0 // indirect
 	go.opentelemetry.io/otel/trace v1.41.0 // indirect
-	go.yaml.in/yaml/v2 v2.4.3 // indirect
-	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	go.yaml.in/yaml/v2 v2.4.4 // indirect
+	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/crypto v0.55.0 // indirect
 	golang.org/x/net v0.58.0 // indirect
 	golang.org/x/sys v0.47.0 // indirect
@@ -75,5 +83,7 @@ require (
 replace (
 	github.com/chronos-go/chronos => ../..
 	github.com/chronos-go/chronos/backup/s3store => ../../backup/s3store
+	github.com/chronos-go/chronos/chronosclient => ../../chronosclient
 	github.com/chronos-go/chronos/chronoshttp => ../../chronoshttp
+	github.com/chronos-go/chronos/prometheus => ../../prometheus
 )

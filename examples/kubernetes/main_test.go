@@ -46,6 +46,9 @@ func TestProgram(t *testing.T) {
 	if code := probe(t, probes, "/readyz"); code != http.StatusServiceUnavailable {
 		t.Errorf("alone, readiness is %d", code)
 	}
+	if _, metrics := request(t, http.MethodGet, probes+"/metrics", ""); !strings.Contains(metrics, "\nchronos_ready 0\n") {
+		t.Error("alone, the metrics lack chronos_ready 0")
+	}
 	for _, path := range []string{"/debug/vars", "/debug/requests"} {
 		if code := probe(t, probes, path); code != http.StatusNotFound {
 			t.Errorf("%s answers %d", path, code)

@@ -23,6 +23,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 )
 
@@ -33,6 +34,19 @@ type manifests struct {
 	deployment appsv1.Deployment
 	pdb        policyv1.PodDisruptionBudget
 	network    networkingv1.NetworkPolicy
+	api        corev1.Service
+	monitor    PodMonitor
+}
+
+// PodMonitor has the fields of the Prometheus Operator's type that the manifest uses.
+type PodMonitor struct {
+	metav1.TypeMeta
+	Metadata metav1.ObjectMeta
+	Spec     struct {
+		JobLabel            string
+		Selector            metav1.LabelSelector
+		PodMetricsEndpoints []struct{ Port string }
+	}
 }
 
 func read(t *testing.T) *manifests {
@@ -41,6 +55,7 @@ func read(t *testing.T) *manifests {
 	known := map[string]any{
 		"service.yaml": &m.service, "pdb.yaml": &m.pdb, "networkpolicy.yaml": &m.network,
 		"statefulset/statefulset.yaml": &m.set, "deployment/deployment.yaml": &m.deployment,
+		"service-api.yaml": &m.api, "monitoring/podmonitor.yaml": &m.monitor,
 	}
 	shared, _ := filepath.Glob("manifests/*.yaml")
 	workloads, _ := filepath.Glob("manifests/*/*.yaml")
@@ -101,7 +116,7 @@ func TestManifests(t *testing.T) {
 			"no pod starts without a place for backups":              con.EnvFrom[0].SecretRef.Name == "chronos-backups" && con.EnvFrom[0].SecretRef.Optional == nil,
 			"the votes are spread over machines":                     env["CHRONOS_ZONE"].ValueFrom.FieldRef.FieldPath == "spec.nodeName",
 			"only the pod itself reaches the API":                    strings.HasPrefix(flag.Lookup("admin").DefValue, "127.0.0.1:"),
-			"there is time to end in order":                          *pod.TerminationGracePeriodSeconds > 10,
+			"there is time to end in order":                          *pod.TerminationGracePeriodSeconds > 25,
 			"the pod asks nothing of the API":                        !*pod.AutomountServiceAccountToken,
 			"nobody is root":                                         *pod.SecurityContext.RunAsNonRoot && *con.SecurityContext.ReadOnlyRootFilesystem,
 			"the liveness probe asks the program":                    con.LivenessProbe.HTTPGet.Path == "/livez" && con.LivenessProbe.HTTPGet.Port.StrVal == "http",
@@ -113,6 +128,32 @@ func TestManifests(t *testing.T) {
 	for what, ok := range facts {
 		if !ok {
 			t.Errorf("not so: %s", what)
+		}
+	}
+}
+
+func TestClientsAndPrometheusReachThePods(t *testing.T) {
+	m := read(t)
+	service, monitor, clients := m.api.Spec, m.monitor.Spec, m.network.Spec.Ingress[2]
+	for kind, pod := range map[string]corev1.PodTemplateSpec{"StatefulSet": m.set.Spec.Template, "Deployment": m.deployment.Spec.Template} {
+		ports := map[string]string{}
+		for _, p := range pod.Spec.Containers[0].Ports {
+			ports[p.Name] = fmt.Sprint(":", p.ContainerPort)
+		}
+		token := pod.Spec.Containers[0].Env[3]
+		for what, ok := range map[string]bool{
+			"the URL is http://chronos-api":    m.api.Name == "chronos-api" && service.Ports[0].Port == 80,
+			"the service leads to the API":     reflect.DeepEqual(service.Selector, pod.Labels) && ports[service.Ports[0].TargetPort.StrVal] == *api,
+			"clients get only ready pods":      !service.PublishNotReadyAddresses && service.ClusterIP == "",
+			"labeled clients may connect":      ports[clients.Ports[0].Port.StrVal] == *api && clients.From[0].PodSelector.MatchLabels["chronos-client"] == "true",
+			"clients have their own token":     token.Name == "CHRONOS_CLIENT_TOKEN" && token.ValueFrom.SecretKeyRef.Key == "client-token",
+			"annotations lead to the metrics":  pod.Annotations["prometheus.io/scrape"] == "true" && ":"+pod.Annotations["prometheus.io/port"] == *web,
+			"the monitor leads to the metrics": reflect.DeepEqual(monitor.Selector.MatchLabels, pod.Labels) && ports[monitor.PodMetricsEndpoints[0].Port] == *web,
+			"the job is that of the alerts":    pod.Labels[monitor.JobLabel] == "chronos",
+		} {
+			if !ok {
+				t.Errorf("not so: %s: %s", kind, what)
+			}
 		}
 	}
 }
@@ -145,5 +186,8 @@ func TestImage(t *testing.T) {
 	}
 	if env = pod.Containers[0].Env[2]; env.Name != "CHRONOS_TOKEN" || len(printed.StringData[env.ValueFrom.SecretKeyRef.Key]) < 26 {
 		t.Errorf("-secret has no token for %s", env.Name)
+	}
+	if token := printed.StringData["client-token"]; len(token) < 26 || token == printed.StringData["token"] {
+		t.Error("-secret has no separate token for clients")
 	}
 }

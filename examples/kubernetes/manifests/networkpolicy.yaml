@@ -1,5 +1,5 @@
-# Only the nodes reach the port of the cluster, TLS or not. The kubelet's probes
-# come from the machine, and from anywhere.
+# Only Chronos pods reach the cluster port, and only pods with the label chronos-client reach the API.
+# The probes and metrics are open to all, because Prometheus may run in any namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -16,3 +16,8 @@ spec:
         - port: cluster
     - ports:
         - port: http
+    - from:
+        - podSelector:
+            matchLabels: {chronos-client: "true"}
+      ports:
+        - port: api

@@ -1,4 +1,4 @@
-# Of three one may be away: no drain of machines takes the majority.
+# Draining machines evicts only one pod at a time, so the cluster keeps its quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

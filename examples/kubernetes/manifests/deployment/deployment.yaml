@@ -14,9 +14,10 @@ spec:
   template:
     metadata:
       labels: {app: chronos}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080"}
     spec:
       automountServiceAccountToken: false # it asks nothing of the API server
-      terminationGracePeriodSeconds: 30 # Chronos needs 10
+      terminationGracePeriodSeconds: 30 # for the drain, the HTTP servers and the last backup
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -41,18 +42,21 @@ spec:
             capabilities: {drop: [ALL]}
           env:
             - {name: CHRONOS_PEERS, value: "chronos:7946"}
-            - name: CHRONOS_SECRETS
+            - name: CHRONOS_SECRETS # during a rotation, two secrets with a space between them
               valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
             - name: CHRONOS_TOKEN
               valueFrom: {secretKeyRef: {name: chronos, key: token}}
-            - name: CHRONOS_ZONE
+            - name: CHRONOS_CLIENT_TOKEN
+              valueFrom: {secretKeyRef: {name: chronos, key: client-token}}
+            - name: CHRONOS_ZONE # spreads the votes over machines
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: GOMEMLIMIT, value: 384MiB} # Go does not know the limit of the container
           envFrom:
             - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
           ports:
             - {name: cluster, containerPort: 7946}
-            - {name: http, containerPort: 8080}
+            - {name: http, containerPort: 8080} # probes and metrics
+            - {name: api, containerPort: 8082} # for chronosclient
           livenessProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
@@ -69,5 +73,6 @@ spec:
       volumes:
         - name: data
           # No sizeLimit, and no limit of ephemeral-storage. The file system shows neither, and all
-          # pods have the same state, so the kubelet would evict them together.
+          # pods have the same state, so the kubelet would evict them together. It also evicts pods when the
+          # machine's disk is nearly full, so watch that disk, or use a generic ephemeral volume.
           emptyDir: {}

@@ -7,7 +7,8 @@ spec:
   serviceName: chronos
   replicas: 3
   # No pod is ready before all three exist. And with OrderedReady, a deleted pod would not
-  # come back while an earlier one is down, which costs the majority.
+  # come back while an earlier one is down, which costs the majority. To change this field of an
+  # existing StatefulSet, delete the set with --cascade=orphan, and apply it again.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
@@ -16,9 +17,10 @@ spec:
   template:
     metadata:
       labels: {app: chronos}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080"}
     spec:
       automountServiceAccountToken: false # it asks nothing of the API server
-      terminationGracePeriodSeconds: 30 # Chronos needs 10
+      terminationGracePeriodSeconds: 30 # for the drain, the HTTP servers and the last backup
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -41,18 +43,21 @@ spec:
             capabilities: {drop: [ALL]}
           env:
             - {name: CHRONOS_PEERS, value: "chronos:7946"}
-            - name: CHRONOS_SECRETS
+            - name: CHRONOS_SECRETS # during a rotation, two secrets with a space between them
               valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
             - name: CHRONOS_TOKEN
               valueFrom: {secretKeyRef: {name: chronos, key: token}}
-            - name: CHRONOS_ZONE
+            - name: CHRONOS_CLIENT_TOKEN
+              valueFrom: {secretKeyRef: {name: chronos, key: client-token}}
+            - name: CHRONOS_ZONE # spreads the votes over machines
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: GOMEMLIMIT, value: 384MiB} # Go does not know the limit of the container
           envFrom:
             - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
           ports:
             - {name: cluster, containerPort: 7946}
-            - {name: http, containerPort: 8080}
+            - {name: http, containerPort: 8080} # probes and metrics
+            - {name: api, containerPort: 8082} # for chronosclient
           livenessProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
@@ -66,7 +71,7 @@ spec:
             limits: {memory: 512Mi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronos}
-  volumeClaimTemplates:
+  volumeClaimTemplates: # use block storage, not a network file system
     - metadata:
         name: data
       spec:
