@@ -52,6 +52,7 @@ var noticedBy = map[levelRule]string{
 	triggersWaitBehindOverdue:      "level5-busy4059",
 	unlistedForgetsPreviousSuccess: "level5-groups5129",
 	unsuccessfulAreListed:          "level5-busy4059",
+	itemsRepairNoRuns:              "level6-varied0",
 }
 
 // TestLevelRules: for each rule, a recorded log notices if it begins a level too early. So nobody can remove a
