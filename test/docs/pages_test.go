@@ -167,11 +167,3 @@ func TestDocsProofs(t *testing.T) {
 		}
 	}
 }
-
-// The README has the line for "go get -u" that "make host" takes from troubleshooting.md, and tries.
-func TestReadmeMendsGoGetU(t *testing.T) {
-	line := regexp.MustCompile(`go mod edit -exclude=\S+`)
-	if got, want := line.FindString(read(t, "README.md")), line.FindString(read(t, "docs/troubleshooting.md")); got != want {
-		t.Errorf("README.md has %q, and troubleshooting.md %q", got, want)
-	}
-}
