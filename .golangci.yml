@@ -31,7 +31,7 @@ linters:
     - wastedassign
 
   settings:
-    # docs/design.md, "Files and folders". Tests may import what they like,
+    # docs/design.md#files-and-folders. Tests may import what they like,
     # but the engines stay behind their packages there, too.
     depguard:
       rules:

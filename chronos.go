@@ -115,7 +115,7 @@ type Options struct {
 	// each failure, so set it on all. Calls may be concurrent, and should be quick.
 	//
 	// x has its final Status and Reason, and no Payload. last.Err is never nil. A panic is logged.
-	// A crash can repeat or lose a call: see docs/handlers.md#the-last-attempt.
+	// A crash can repeat or lose a call: see docs/handlers.md#report-failures-to-sentry.
 	OnFailure func(x Execution, last Attempt)
 	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
 	// state. Default: none.

@@ -81,7 +81,7 @@ type Cluster struct {
 	//
 	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new node
 	// then writes a backup, and stops with ErrStopped. Its next start restores that backup, which may lack the old
-	// process's last writes (docs/deployments.md#one-replica-without-a-volume).
+	// process's last writes (docs/deploying.md#one-replica-without-a-volume).
 	Ephemeral bool
 	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
 	//
@@ -463,7 +463,7 @@ type Recovery struct {
 //
 // Make sure first that the lost nodes are gone. If they are only cut off, they go on as a second cluster that runs
 // the same jobs. Writes that no survivor has received are lost, and so due times can run again, even with AtMostOnce.
-// See docs/cluster.md#recover-from-a-lost-majority.
+// See docs/runbook.md#recover-from-a-lost-quorum.
 //
 // Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is
 // not that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this

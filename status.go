@@ -71,7 +71,7 @@ type NodeStatus struct {
 	// finish, because they are paused or no node can run them. Each node that calls Declare knows those.
 	Trouble map[string]string
 
-	Level                           int // feature level in use; matters only after an upgrade (docs/compatibility.md)
+	Level                           int // feature level in use; matters only after an upgrade (docs/upgrading.md)
 	AppliedIndex, CommitIndex, Term uint64
 	SnapshotIndex                   uint64 // the last log entry in the newest snapshot
 	LogBytes                        int64  // since the last snapshot

@@ -27,5 +27,5 @@
 // answer for 14 minutes, the error matches [ErrConflict] and [ErrUncertain]. Such a late repeat can erase again, set or
 // remove a schedule again, or create a job or an item that was removed meanwhile.
 //
-// [the client]: https://github.com/chronos-go/chronos/blob/main/docs/client.md
+// [the client]: https://github.com/chronos-go/chronos/blob/main/docs/queue.md#enqueue-from-another-process
 package chronosclient

@@ -266,7 +266,7 @@ func (w *team) requestsFor(rt *route) (all []aimedRequest) {
 	return all
 }
 
-// volatile matches what differs between any two schedulers, and the figures of a node that docs/http.md lists as
+// volatile matches what differs between any two schedulers, and the figures of a node that the comment of Access lists as
 // visible: positions in the log, and sizes.
 var volatile = regexp.MustCompile(`:[\w.-]{16,}|"[0-9a-f-]{32,}"|"(fencing_token|\w+_index|log_bytes|records)":\d+|Chronos-Position:\[\d+\]|\nid: .*`)
 

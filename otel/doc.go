@@ -32,5 +32,5 @@
 // The number of series is limited: by the handlers that your program registers and, for series of single jobs, by
 // Options.MaxJobs. The page about [telemetry] lists the metrics.
 //
-// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/telemetry.md
+// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md
 package chronosotel

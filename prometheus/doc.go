@@ -18,5 +18,5 @@
 // The number of series is limited: by the handlers that your program registers, by 300 kinds of
 // work and, for series of single jobs, by Options.MaxJobs.
 //
-// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/telemetry.md
+// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md
 package chronosprom

@@ -239,5 +239,7 @@ everyday-slow: # one node and three, with 2 ms more for each sync; the goals tha
 FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
 
 figures: everyday everyday-slow memory backup-cost
-	$(FIGURES) -count 3 -case '^(rate|late-one|late-many|put-one|put-many|empty)$$' -engine '^(chronos|chronos-trigger|robfig|gocron|river|asynq|nothing)$$'
+	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
+	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
+	$(FIGURES) -case '^day31$$' -customers 10000
 	$(FIGURES) -case '^(trickle|day31|schedules)$$'

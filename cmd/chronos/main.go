@@ -4,7 +4,7 @@
 //	go install github.com/chronos-go/chronos/cmd/chronos@main
 //	chronos --help
 //
-// docs/command.md has an example.
+// docs/runbook.md#start-here has an example.
 package main
 
 import (

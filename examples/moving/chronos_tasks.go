@@ -7,7 +7,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// The five tasks of docs/comparison.md in Chronos.
+// The five tasks of docs/moving.md#comparison in Chronos.
 
 func chronosOneFunction(s *chronos.Scheduler, report func(context.Context) error) {
 	s.Func("report", chronos.Cron("0 9 * * MON-FRI"), report)

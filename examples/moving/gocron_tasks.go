@@ -6,7 +6,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 )
 
-// The five tasks of docs/comparison.md in gocron.
+// The five tasks of docs/moving.md#comparison in gocron.
 
 func gocronOneFunction(s gocron.Scheduler, report func()) error {
 	_, err := s.NewJob(gocron.CronJob("0 9 * * MON-FRI", false), gocron.NewTask(report))

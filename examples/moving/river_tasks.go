@@ -9,7 +9,7 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// The five tasks of docs/comparison.md in River.
+// The five tasks of docs/moving.md#comparison in River.
 
 type noArgs struct{}
 

@@ -7,7 +7,7 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// The five tasks of docs/comparison.md in robfig/cron.
+// The five tasks of docs/moving.md#comparison in robfig/cron.
 
 func robfigOneFunction(c *cron.Cron, report func()) error {
 	_, err := c.AddFunc("0 9 * * MON-FRI", report)

@@ -26,7 +26,7 @@ type reportArgs struct {
 
 func reportAs(ctx context.Context, _ reportArgs) error { return report(ctx) }
 
-// order and user are the data of the five tasks that docs/comparison.md counts.
+// order and user are the data of the five tasks that docs/moving.md#comparison counts.
 type (
 	order struct{ ID string }
 	user  struct{ ID, Zone string }

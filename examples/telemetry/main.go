@@ -4,8 +4,8 @@
 //	go run .
 //	curl http://127.0.0.1:9464/metrics
 //
-// It is a module of its own, because the two clients have many dependencies. docs/telemetry.md
-// describes the metrics, and docs/failures.md the alerts.
+// It is a module of its own, because the two clients have many dependencies. docs/monitoring.md
+// describes the metrics and the alerts.
 package main
 
 import (

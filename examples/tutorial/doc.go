@@ -1,4 +1,4 @@
-// Tutorial is the web service that docs/tutorial.md and docs/tutorial-replicas.md build step by step.
+// Tutorial is the web service that docs/tutorial.md builds step by step.
 //
 //	CHRONOS_PASSWORD=secret go run .
 //	curl -X POST localhost:8080/signup/ada

@@ -2,7 +2,7 @@ package findings
 
 import "time"
 
-// The thresholds of the rules. docs/findings.md repeats them for users.
+// The thresholds of the rules. The comment of chronos.FindingCode repeats them for users.
 const (
 	// Nodes.
 	notRunningAfter = 30 * time.Second // lets a program start and stop

@@ -21,7 +21,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
-// platform deploys a single replica as docs/deployments.md describes it, and sends orders to its instances.
+// platform deploys a single replica as docs/deploying.md describes it, and sends orders to its instances.
 type platform struct {
 	*rig.Fleet
 	store     backup.Store

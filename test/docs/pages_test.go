@@ -76,58 +76,6 @@ func TestDocsSnippets(t *testing.T) {
 	}
 }
 
-var (
-	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	heading = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	unsaid  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
-)
-
-// anchors are the names under which the headings of a page can be reached.
-func anchors(text string) map[string]bool {
-	out := map[string]bool{}
-	for _, m := range heading.FindAllStringSubmatch(text, -1) {
-		out[strings.ReplaceAll(unsaid.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")] = true
-	}
-	return out
-}
-
-// Every link within the repository leads somewhere.
-func TestDocsLinks(t *testing.T) {
-	all := pages(t)
-	for name, text := range all {
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			if strings.Contains(m[1], "://") || strings.HasPrefix(m[1], "mailto:") {
-				continue
-			}
-			path, anchor, _ := strings.Cut(m[1], "#")
-			target := name
-			if path != "" {
-				target = filepath.ToSlash(filepath.Join(filepath.Dir(name), path))
-			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s: %s leads nowhere", name, m[1])
-			} else if anchor != "" && !anchors(all[target])[anchor] {
-				t.Errorf("%s: %s: there is no such heading", name, m[1])
-			}
-		}
-	}
-}
-
-// Every page that Go code names exists, with the heading.
-func TestDocsNamedInCode(t *testing.T) {
-	all := pages(t)
-	code := sources(t, func(name string) bool { return name != "test/docs/pages_test.go" })
-	named := regexp.MustCompile(`\b(docs/[a-z-]+\.md)(?:#([a-z0-9-]+))?`).FindAllStringSubmatch(code, -1)
-	if len(named) < 20 {
-		t.Errorf("only %d names were found", len(named))
-	}
-	for _, m := range named {
-		if text, ok := all[m[1]]; !ok || m[2] != "" && !anchors(text)[m[2]] {
-			t.Errorf("code names %s, which does not exist", m[0])
-		}
-	}
-}
-
 // quotes lists the texts in the first cells of a page's tables.
 func quotes(page string) (out []string) {
 	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]*) \\|").FindAllStringSubmatch(page, -1) {

@@ -93,7 +93,7 @@ func (n *night) loseOneAfter(job string) (lost string) {
 	return lost
 }
 
-// The way of docs/backups.md#restore.
+// The way of docs/runbook.md#restore-from-a-file.
 func TestRescuedBackupGetsIntoANewCluster(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.backedUp("early")

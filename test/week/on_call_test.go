@@ -112,7 +112,7 @@ func (w *week) awaitCleared(alarms ...alarm) {
 	w.await(fmt.Sprint("the pager has cleared ", alarms), func() bool { return !slices.ContainsFunc(alarms, w.pager.fires) })
 }
 
-// redriveAll repeats what has failed, until its alert has ended (docs/runbook.md, "Many failed items").
+// redriveAll repeats what has failed, until its alert has ended (docs/runbook.md#many-failed-items).
 func (w *week) redriveAll() {
 	w.Helper()
 	w.awaitEvery(4**minute, "no failure is left", func() bool {
@@ -121,7 +121,7 @@ func (w *week) redriveAll() {
 	})
 }
 
-// retryAll ends the delays of all retries (docs/runbook.md, "Many failed items").
+// retryAll ends the delays of all retries (docs/runbook.md#many-failed-items).
 func (w *week) retryAll() {
 	w.Helper()
 	w.chronos("retry", "--all", "--status", "pending")

@@ -90,7 +90,7 @@ func (w *week) replace(m *machine, release string) {
 	w.start(m)
 }
 
-// rollOut deploys a release one by one, and to the workers first (docs/deployments.md). It calls between before
+// rollOut deploys a release one by one, and to the workers first (docs/deploying.md). It calls between before
 // the turn of the web tier.
 func (w *week) rollOut(release string, between func()) {
 	w.Helper()

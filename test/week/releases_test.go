@@ -25,7 +25,7 @@ var (
 		{"shop.go", `= "drip"`, `= "onboarding"`},
 		{"orders.go", "`json:\"order\"`", "`json:\"order_id\"`"},
 	}
-	// Release 3 follows docs/deployments.md and docs/handlers.md, "Payloads": it keeps the old job, and reads both payloads.
+	// Release 3 follows docs/deploying.md and docs/handlers.md#payloads: it keeps the old job, and reads both payloads.
 	mended = []edit{
 		{"shop.go", "chronos.Define(s, job(jobDrip), p.drip)", `chronos.Define(s, job(jobDrip), p.drip); chronos.Define(s, job("drip"), p.drip)`},
 		{"orders.go", `"errors"`, `"encoding/json"; "errors"`},

@@ -30,7 +30,7 @@ var troubles = []trouble{
 }
 
 // carelessRollout leaves drips without a handler, and orders with a payload that no worker reads. The next release
-// has both again, and a redrive runs the orders (docs/deployments.md, "Two releases side by side").
+// has both again, and a redrive runs the orders (docs/deploying.md#two-releases-side-by-side).
 func (w *week) carelessRollout() {
 	nobody, orders := alarmOf("", "ChronosNobody"), itemsFailed("fulfill")
 	w.expect(nobody, orders)
@@ -50,7 +50,7 @@ func (w *week) carelessRollout() {
 }
 
 // crashingRelease gets no further than the first worker, which the platform restarts again and again. The repair is
-// the release before it (docs/deployments.md, "Go back").
+// the release before it (docs/deploying.md#roll-back-your-program).
 func (w *week) crashingRelease() {
 	// On a slow machine, each restart takes so long that the worker counts as down.
 	crashes := alarmOf("", "ChronosRestarting", "ChronosDown")
@@ -78,7 +78,7 @@ func (w *week) crashingRelease() {
 }
 
 // mailOutage has two halves. First the server fails, and mails wait for their retries. Then it is back, but refuses
-// the shop, and they fail for good (docs/runbook.md, "Many failed items").
+// the shop, and they fail for good (docs/runbook.md#many-failed-items).
 func (w *week) mailOutage() {
 	retries, failures := alarmOf("", "ChronosAttemptsFail"), itemsFailed("signup")
 	w.expect(retries, failures)
@@ -99,7 +99,7 @@ func (w *week) mailOutage() {
 }
 
 // poisonedOrder fails for good, and holds the later orders of its customer and of no other. After the repair of its
-// cause, a redrive puts it back at their head (docs/queue.md, "Repair").
+// cause, a redrive puts it back at their head (docs/queue.md#strict-order-for-each-account).
 func (w *week) poisonedOrder() {
 	failed, held := itemsFailed("fulfill"), alarmOf("fulfill", "ChronosQueueOld")
 	w.expect(failed, held)
@@ -120,7 +120,7 @@ func (w *week) poisonedOrder() {
 const floodedCustomers = 10
 
 // flood is more mail of one tenant than the mail server takes. Another tenant's mail passes it. A pause stops the
-// tenant until the server has room (docs/runbook.md, "Pause a job or a customer").
+// tenant until the server has room (docs/runbook.md#pause-a-job-or-a-customer).
 func (w *week) flood() {
 	backlog := alarmOf("newsletter", "ChronosQueueOld")
 	w.expect(backlog)
@@ -152,8 +152,8 @@ func (w *week) flood() {
 	w.chronos("resume", "newsletter", "--group", group)
 }
 
-// killedMachine is the leader's. A new one starts under its name, with an empty directory (docs/cluster.md, "Change
-// the members").
+// killedMachine is the leader's. A new one starts under its name, with an empty directory
+// (docs/runbook.md#replace-a-disk-or-volume).
 func (w *week) killedMachine() {
 	down, member := alarmOf("", "ChronosDown"), alarmOf("", "ChronosMemberDown")
 	w.expect(down, member)
@@ -169,7 +169,7 @@ func (w *week) killedMachine() {
 }
 
 // lostCluster takes all workers with their disks, and the newest backups. New workers restore the one before
-// (docs/backups.md), and the shop's outbox repeats the calls since (docs/runbook.md, "After a restore").
+// (docs/backups.md), and the shop's outbox repeats the calls since (docs/runbook.md#after-a-restore).
 func (w *week) lostCluster() {
 	down, waiting, restored := alarmOf("", "ChronosDown"), alarmOf("", "ChronosNotReady"), alarmOf("", "ChronosRestored")
 	w.expect(down, waiting, restored)
@@ -224,7 +224,7 @@ func (w *week) backupFiles() []string {
 }
 
 // erasure removes two customers with work that waits: one has a failed order, whose alert ends with them, and the
-// other has mails that are retried. No repair brings that work back (docs/erasing.md).
+// other has mails that are retried. No repair brings that work back (docs/queue.md#erase-a-customer).
 func (w *week) erasure() {
 	failed := itemsFailed("fulfill")
 	w.expect(failed)
