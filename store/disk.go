@@ -84,7 +84,7 @@ func QuarantineFiles(dir string, names []string, why string, log *slog.Logger) (
 	}
 	if log != nil {
 		log.Error("chronos: moved files to quarantine", "path", dir, "files", names, "moved_to", to, "reason", why,
-			"advice", "keep the files until you know that no data is missing; if they are damaged, check the disk")
+			"advice", "keep the files until you know that no data is missing")
 	}
 	return to, nil
 }
