@@ -1,4 +1,4 @@
-// Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/deploying.md describes
+// Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/deploying.md#kubernetes describes
 // the manifests. The environment has:
 //
 //	CHRONOS_PEERS         a DNS name that resolves to the addresses of all nodes
