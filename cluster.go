@@ -514,8 +514,8 @@ func (s *Scheduler) recordRecovery(ctx context.Context, plan raftfsm.RecoveryPla
 	barrier := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
 	_, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return barrier, nil }})
 	if err != nil {
-		s.log.Warn("chronos: the recovery may be missing in the changes; repeat it to record it", "error", err,
-			"advice", "the recovery is done; to add it to the audit log, repeat chronos recover with the same --confirm")
+		s.log.Warn("chronos: the recovery may be missing in the changes", "error", err,
+			"advice", "the recovery is done; if you used chronos recover, repeat it with the same --confirm to record it")
 	}
 }
 

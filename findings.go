@@ -76,7 +76,7 @@ type Subject struct {
 // If a finding returns within 30 minutes, its next end is logged only after 30 minutes without it.
 //
 // One cause gives one finding, so a job that hangs is not also overdue. More than five jobs or groups of one kind with
-// the same problem share a finding. The list has ten findings for each code and severity, and the first of each further
+// the same code and error share one. The list has ten findings for each code and severity, and the first of each further
 // kind. One more finding, without a Subject, counts the rest.
 //
 // The cost of a call is bounded. It reads some thousand entries of a long list, such as the paused jobs, and the next

@@ -35,3 +35,19 @@ func TestPayloadPreviews(t *testing.T) {
 		equal(t, "the program allows none", previews(r, "payloads=true"), [4]previewJSON{})
 	})
 }
+
+func TestListOutlastsAnErasureBeforeItsPreview(t *testing.T) {
+	bubble(t, Config{Authorize: anybody, AllowPayloads: true}, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "mail"})
+		r.enqueue("mail", 1, chronos.TriggerRequest{Group: "ann", At: epoch.Add(time.Hour), Payload: []byte("to ann")})
+		erasing := r.as(allowing(func(a Access) bool {
+			if a.Action == ActionPayload {
+				_, err := r.s.Erase(t.Context(), "ann")
+				equal(t, "Erase", err, nil)
+			}
+			return true
+		}))
+		items := decode[executionsJSON](erasing.get(base + "/executions?payloads=true").want(http.StatusOK)).Items
+		equal(t, "preview", items[0].PayloadPreview, nil)
+	})
+}

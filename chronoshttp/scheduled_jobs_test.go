@@ -3,6 +3,7 @@ package chronoshttp
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,5 +37,6 @@ func TestScheduledJobs(t *testing.T) {
 
 		got = decode[scheduledJobsJSON](r.get(base + "/jobs:scheduled?limit=2&first=report&first=gone&first=queue&first=customer/99").want(http.StatusOK))
 		equal(t, "with first", fmt.Sprintln(len(got.Items), got.Items[0].ID, got.Items[1].ID, got.Kinds), "2 report customer/99 map[fails:1 ok:2]\n")
+		r.get(base+"/jobs:scheduled?first=report"+strings.Repeat("&first=report", maxFirst)).problem(http.StatusBadRequest, codeInvalid, "first")
 	})
 }

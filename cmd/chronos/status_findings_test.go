@@ -131,3 +131,11 @@ func TestAlternativesEndOutsideQuotes(t *testing.T) {
 		rig.WantSame(t, group, alternatives(strings.Join(want, "; ")), want)
 	}
 }
+
+func TestStatusThatCannotReadTheJobsFailsWithItsFirstFinding(t *testing.T) {
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		b.withoutRoute("/jobs:summary").says(exitFailed, "status", "!Nothing needs attention")
+		b.book(chronos.TriggerRequest{Group: "ann"}, "one")
+		b.withoutRoute("/jobs:summary").says(exitFailed, "status", "1 execution of job book failed")
+	})
+}

@@ -10,18 +10,23 @@ import (
 )
 
 // withoutFindings returns a terminal whose server lacks the route of the findings.
-func (w *terminal) withoutFindings() *terminal {
-	older := *w
-	older.transport = noFindings{w.transport}
-	return &older
+func (w *terminal) withoutFindings() *terminal { return w.withoutRoute("/findings") }
+
+func (w *terminal) withoutRoute(path string) *terminal {
+	lacking := *w
+	lacking.transport = missingRoute{w.transport, path}
+	return &lacking
 }
 
-type noFindings struct{ http.RoundTripper }
+type missingRoute struct {
+	http.RoundTripper
+	path string
+}
 
-func (n noFindings) RoundTrip(r *http.Request) (*http.Response, error) {
+func (m missingRoute) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	r.URL.Path = strings.Replace(r.URL.Path, "/findings", "/unknown", 1)
-	return n.RoundTripper.RoundTrip(r)
+	r.URL.Path = strings.Replace(r.URL.Path, m.path, "/unknown", 1)
+	return m.RoundTripper.RoundTrip(r)
 }
 
 func TestKindsOfAServerWithoutFindings(t *testing.T) {

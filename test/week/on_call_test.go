@@ -26,7 +26,7 @@ func (w *week) tryCommand(args ...string) (stdout, stderr string, err error) {
 	return string(out), complaints.String(), err
 }
 
-// quietly runs the command until it succeeds: "After an interruption, repeat the command" (docs/runbook.md).
+// quietly runs the command until it succeeds, because the commands of docs/runbook.md are safe to repeat.
 func (w *week) quietly(args ...string) (out string) {
 	w.Helper()
 	w.awaitEvery(time.Second, "chronos "+strings.Join(args, " ")+" succeeds", func() bool {

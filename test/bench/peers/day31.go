@@ -225,7 +225,7 @@ func (d *day31) measureTogether() error {
 
 // addSizes adds estimates of the costs that a single day does not show: the day's share of the next snapshot,
 // and the disk space for the state, the snapshots and a log of many days. The factors come from
-// docs/runbook.md#full-disk.
+// docs/performance.md#sizing.
 func (d *day31) addSizes(before chronos.NodeStatus) {
 	const snapshotPerLog, snapshotsOnDisk = 1.5, 6
 	now := d.s.Status()
