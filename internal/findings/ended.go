@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -42,8 +43,20 @@ func (j *job) runsRepairEachOther() bool {
 
 // onlyLastRunCounts reports whether the job's failures in a row tell if a run needs a repair. They do not after the success
 // of an item has reset them.
-func (j *job) onlyLastRunCounts() bool {
-	return j.runsRepairEachOther() && j.state.RunsRepairedUntil == 0
+func (l *look) onlyLastRunCounts(j *job) bool {
+	return j.runsRepairEachOther() && !l.endsWithItem(j)
+}
+
+// endsWithItem reports whether the newest success of a job is that of an item. Below feature level 7 the state does not
+// say, so each trigger counts as an item.
+func (l *look) endsWithItem(j *job) bool {
+	if l.level >= raftfsm.Level7 {
+		return j.state.RunsRepairedUntil != 0
+	}
+	return slices.ContainsFunc(j.state.NewestSuccesses, func(key string) bool {
+		x := l.execution(j, key)
+		return x != nil && x.Origin != store.Origin_ORIGIN_SCHEDULE
+	})
 }
 
 func (l *look) checkFailure(x *execution) {
@@ -56,10 +69,10 @@ func (l *look) checkFailure(x *execution) {
 	case g.GetLastResult() == x.key:
 		l.add(l.lastRunFailed(j.subject(x.Group), x.EndedAt, x))
 	case g.GetLastResult() != "" && !j.needsEachRun(): // the group has run again
-	case store.IsPlainRun(x.Execution) && j.onlyLastRunCounts(): // checkLastRun decides
+	case store.IsPlainRun(x.Execution) && l.onlyLastRunCounts(j): // checkLastRun decides
 	case store.IsPlainRun(x.Execution) && j.runsRepairEachOther() && x.EndedAt <= j.state.RunsRepairedUntil:
 	default:
-		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && j.isMaskedLastRun(x.Due) {
+		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && l.isMaskedLastRun(j, x.Due) {
 			l.setLastFailedRun(j, x.EndedAt, x)
 		}
 		if !l.hasLasted(x.EndedAt, recentFor) {
@@ -69,8 +82,8 @@ func (l *look) checkFailure(x *execution) {
 }
 
 // isMaskedLastRun reports whether a due time is the newest of a job whose state does not say how its last run has ended.
-func (j *job) isMaskedLastRun(due int64) bool {
-	return j.isScheduled() && due == j.state.LastDue && !j.onlyLastRunCounts()
+func (l *look) isMaskedLastRun(j *job, due int64) bool {
+	return j.isScheduled() && due == j.state.LastDue && !l.onlyLastRunCounts(j)
 }
 
 // checkLastRun notes that the last run of a job with a schedule or Job.Follow has failed, however long ago.
@@ -245,7 +258,7 @@ func (l *look) checkDropped(j *job) {
 
 func (l *look) isJudgedByLastRun(p store.Position) bool {
 	j := l.job(p.Job())
-	return j == nil || (isOfSchedule(p) && j.onlyLastRunCounts())
+	return j == nil || (isOfSchedule(p) && l.onlyLastRunCounts(j))
 }
 
 func (l *look) isHarmlessSkip(p store.Position) bool {
@@ -258,7 +271,7 @@ func (l *look) isNoLastRun(p store.Position) bool {
 		return true
 	}
 	j := l.job(p.Job())
-	return j == nil || (j.state.GroupSchedules == 0 && !j.isMaskedLastRun(p.Due()))
+	return j == nil || (j.state.GroupSchedules == 0 && !l.isMaskedLastRun(j, p.Due()))
 }
 
 func isOfSchedule(p store.Position) bool {

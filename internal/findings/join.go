@@ -27,6 +27,7 @@ func (f *Finding) causeInKind() identity {
 }
 
 // unifyPatterns gives the same pattern to errors that differ only in a name, such as that of their group or job.
+// It clears the patterns of rare errors, so that many of those make one finding together.
 func unifyPatterns(found []*Finding) {
 	var samples []ledger.Sample
 	seen := map[string]bool{"": true}
@@ -40,16 +41,28 @@ func unifyPatterns(found []*Finding) {
 	for _, f := range found {
 		f.pattern = cmp.Or(templates[f.pattern], f.pattern)
 	}
+	inKind := countInKinds(found)
+	for _, f := range found {
+		if inKind[f.causeInKind()] <= separateMax {
+			f.pattern = ""
+		}
+	}
 }
 
-// joinShared makes one finding of those with the same cause. It keeps their order, and does not change them.
-func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
+// countInKinds counts the findings that may have their cause in their kind.
+func countInKinds(found []*Finding) map[identity]int {
 	inKind := map[identity]int{}
-	for _, f := range sorted {
+	for _, f := range found {
 		if f.Subject.Kind != "" && slices.Contains(ofHandler, f.Code) {
 			inKind[f.causeInKind()]++
 		}
 	}
+	return inKind
+}
+
+// joinShared makes one finding of those with the same cause. It keeps their order, and does not change them.
+func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
+	inKind := countInKinds(sorted)
 	isWidespread := func(f *Finding) bool { return inKind[f.causeInKind()] > separateMax }
 	causeOf := func(f *Finding) identity {
 		if isWidespread(f) {
@@ -112,7 +125,11 @@ func repairOfAll(alike []*Finding) string {
 	case first.Code == Failing && first.Subject.Execution != "":
 		// The time spares older failures, for which later runs have made up.
 		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.Since.Compare(b.Since) })
-		all += " --all --since " + oldest.Since.Format(time.RFC3339) + " --error " + shellWord(first.pattern)
+		all += " --all --since " + oldest.Since.Format(time.RFC3339)
+		if first.pattern == "" { // nobody should dismiss errors that they have not seen
+			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
+		}
+		all += " --error " + shellWord(first.pattern)
 		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
 	case first.Code == AttemptsFailing || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"

@@ -80,7 +80,7 @@ func (j *journal) update(l *look) {
 		switch {
 		case !e.isLoggedBy(&l.node), e.endedAt != 0 && l.age(e.endedAt) > relapseWithin:
 			delete(j.entries, id)
-		case lasts[id] || isUnchecked:
+		case lasts[id] || isUnchecked || (e.isWidespread && lasts[e.identity()]): // the error of an outage may change
 			e.goneSince = 0
 		case e.endedAt == 0:
 			j.end(e, l)

@@ -15,8 +15,9 @@ type look struct {
 	now    int64
 
 	r       *store.Reader
-	err     error // of the first read that has failed; the rules take such a record for a missing one
-	cost    int   // see listBudget
+	level   uint32 // the feature level
+	err     error  // of the first read that has failed; the rules take such a record for a missing one
+	cost    int    // see listBudget
 	missing ledger.MissingFinder
 	kinds   map[uint32]*kind // empty while work is not counted by kind
 	jobs    map[string]*job
@@ -43,6 +44,7 @@ func (l *look) checkWork(r *store.Reader) error {
 	l.r = r
 	l.missing.Reader = r
 	applied := r.Applied()
+	l.level = applied.GetLevel()
 	l.finder.starts.note(applied.GetSequence(), min(applied.GetLogTime(), l.now))
 	l.readKinds()
 	l.checkSuspects()

@@ -72,6 +72,19 @@ func TestOlderFeatureLevels(t *testing.T) {
 	}
 }
 
+func TestItemRepairsNoRunAtAnOlderLevel(t *testing.T) {
+	t.Parallel()
+	rig.PlayOlder(t, raftfsm.Level6, "local")
+	troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
+		failFirstRun(s)
+		enqueue(s.Node, "job", 1, 0)
+		s.Pass(41 * time.Hour)
+		want(s.T, s.Scheduler, "failing job")
+		s.Pass(7 * time.Hour)
+		want(s.T, s.Scheduler)
+	})
+}
+
 func TestEachNodeOfAClusterHasTheVerdict(t *testing.T) {
 	t.Parallel()
 	rig.PassesMinutes(t)

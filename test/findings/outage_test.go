@@ -87,3 +87,37 @@ func TestOutageHidesNoSecondCause(t *testing.T) {
 		want(s.T, s.Scheduler, "failing zoe")
 	})
 }
+
+func TestManyDifferentErrorsAreOneFindingWithoutADismissal(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(_ context.Context, x chronos.Execution) error { return fmt.Errorf("cannot send: %s", x.Payload) })
+		for cause := range strings.FieldsSeq("blocked denied full refused spam unknown") {
+			s.MustPut(chronos.Job{ID: "mail-" + cause, Payload: []byte(cause), Schedule: afterMidnight})
+		}
+		s.Pass(20 * time.Minute)
+		f := want(s.T, s.Scheduler, "failing mail-blocked")[0]
+		if !strings.HasSuffix(f.Repair, "chronos redrive --kind h --all --since 2000-01-01T00:01:00Z") || strings.Contains(f.Repair, "dismiss") {
+			t.Errorf("the repair is %q", f.Repair)
+		}
+	})
+}
+
+func TestOutageDoesNotEndWhenItsErrorChanges(t *testing.T) {
+	t.Parallel()
+	log, opts := withLog()
+	troubles.Play(t, opts, func(s *troubles.Service) {
+		s.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if x.Due.Hour() == 0 {
+				return rig.ErrBoom
+			}
+			return troubles.ErrRefused
+		})
+		for i := range 6 {
+			s.MustPut(chronos.Job{ID: fmt.Sprint("mail-", i), Schedule: chronos.Cron("1 * * * *")})
+		}
+		s.Pass(90 * time.Minute)
+		if lines := linesAbout(log.String(), "failing"); lines != "begins begins" {
+			t.Errorf("the log has %q", lines)
+		}
+	})
+}
