@@ -121,7 +121,7 @@ func (c contextWriter) Write(p []byte) (int, error) {
 //
 // From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from now, and paused
 // jobs stay paused. A Trigger with a key from before the backup returns its first execution. NodeStatus.Restored
-// has the time of the backup.
+// has the time of the backup. A job or group is paused if its schedule cannot be read, as with an unknown time zone.
 //
 // Locks are not restored. Fencing tokens continue at the number of microseconds since 1970, so they exceed all
 // earlier tokens unless this node's clock is behind that of an earlier restore. If the clock is even behind the

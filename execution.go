@@ -46,7 +46,7 @@ type Execution struct {
 	Missing string
 
 	Attempt      int    // number of the current or newest attempt, from 1; a crash can repeat it (docs/queue.md#short-handlers)
-	FencingToken uint64 // of the newest attempt; grows with every attempt of the job
+	FencingToken uint64 // of the newest attempt; grows with every attempt of the job, and needs a 64-bit column
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node
 
@@ -364,7 +364,8 @@ func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedE
 // Redrive gives an execution that ended without success a new round of attempts, under the same
 // ID. It continues from the execution's checkpoint, if there is one (Checkpoint), or after its finished steps (Step).
 //
-// If the execution was triggered with a payload, Redrive uses that payload again.
+// If the execution was triggered with a payload, Redrive uses that payload again. While the job is busy, Redrive
+// returns ErrConflict for an execution that has run, unless the overlap policy allows or queues it.
 //
 // Redrive also runs a trigger that was missed, skipped or dropped, and a run after another job
 // (Job.Follow) that was missed because of a restore. If its job is busy, it waits for its turn, whatever

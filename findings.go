@@ -34,12 +34,14 @@ type Finding struct {
 //   - hung: an attempt has run for ten minutes and for three times the usual duration, or has blocked its job's
 //     schedule for a long wait. [Progress], a checkpoint or a step restarts that time. Without a usual duration, the
 //     limit is Job.Timeout plus ten minutes; for a job without a timeout that reports progress, it is an hour.
-//   - schedule-blocked, parallel-full: the condition has lasted for a long wait.
+//   - schedule-blocked, parallel-full: the condition has lasted for a long wait. Without a usual duration, an attempt
+//     with a timeout or with progress counts toward parallel-full only if it is hung or is a retry.
 //   - attempts-failing: ten attempts of at least three executions have failed in a row, or most of the recent attempts,
 //     or the attempts of most jobs of a kind (at least ten). A single execution counts after five minutes if it has
 //     failed five times, has failed three times while nothing else succeeded, or blocks the schedule.
-//   - failing: a failed run of a schedule counts until the schedule's next success. A failed item counts for 24 hours,
-//     unless it is redriven or dismissed; so does each run of a job with MisfireAll, EveryNode or Parallel.
+//   - failing: the last run of a schedule has failed, however long ago. A failed item counts for 24 hours, unless it is
+//     redriven or dismissed. So do earlier runs with MisfireAll, and earlier runs of the job's own schedule if the job
+//     has EveryNode, Parallel or schedules of groups.
 //   - dropped: within 24 hours, work exceeded a buffer, a deadline or a catch-up limit, or items with payloads were
 //     skipped although neither Job.TriggerOverlap nor the trigger chose that. Due times that the misfire policy leaves
 //     out count for an hour, if the outage lasted an hour or the job has not run since. A redrive, backfill or

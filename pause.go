@@ -17,8 +17,8 @@ import (
 // Pause stops the job's schedule until [Scheduler.Resume]. The note, at most 1 KiB, says why.
 //
 // The pause also holds the executions that have not started if they have a time (TriggerRequest.At) or a group, follow
-// another job, or are items of a job with Parallel. Other executions continue, and other triggers still run. To hold
-// everything, call [Scheduler.PauseWith] with HoldAll.
+// another job, or are items of a job with Parallel. It also holds executions that wake from a [Sleep]. Other executions
+// continue, and other triggers still run. To hold everything, call [Scheduler.PauseWith] with HoldAll.
 //
 // Pausing a paused job changes nothing, with two exceptions. A pause with an end (PauseOptions.Until) loses that end.
 // If the job has paused itself (Job.PauseOnFailure), Pause stores the note, and the job stops counting as overdue

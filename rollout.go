@@ -308,7 +308,7 @@ func (r *definingRun) declare() error {
 	if o := &r.s.options; all.HighestRevision() > o.Revision && !r.declared {
 		r.s.log.Warn("chronos: a live node has declared a higher revision; its definitions apply to the jobs that both have",
 			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision(),
-			"advice", "stop this node if its release is the old one; otherwise raise its revision")
+			"advice", "in a rollback, go on replacing the newer nodes; otherwise deploy the newer release here, or raise this node's revision")
 	}
 	r.declared = true
 	r.looked = true
@@ -622,7 +622,7 @@ func (ro *rollout) declareRevision(ctx context.Context, d *declaration) (Declare
 	if higherRevision > 0 {
 		ro.s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
 			append(d.logAttrs(), "higher_revision", higherRevision,
-				"advice", "stop this node if its release is the old one; otherwise raise its revision")...)
+				"advice", "in a rollback, go on replacing the newer nodes; otherwise deploy the newer release here, or raise this node's revision")...)
 		out = Declared{HigherRevision: higherRevision}
 	}
 	ro.s.background.Go(remembered.watchForRollback)

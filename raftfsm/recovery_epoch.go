@@ -75,8 +75,10 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 		return
 	}
 	message := "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
+	advice := "choose one of the two clusters, and start the nodes of the other with empty directories"
 	if peerIs == mesh.Older {
 		message = "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
+		advice = "empty only the directory of the named node; this node is sound"
 	} else if peerIs != mesh.Same && e.superseded == nil {
 		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs)
 		if peerIs == mesh.Newer && !n.isOpen.Load() {
@@ -87,8 +89,7 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 		return
 	}
 	e.warned[node] = theirs
-	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours,
-		"advice", "keep one cluster, and start the other nodes with empty directories")
+	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours, "advice", advice)
 }
 
 // supersededError explains why this node cannot take part. The other node belongs to a later recovery

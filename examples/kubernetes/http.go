@@ -39,7 +39,8 @@ func withToken(token string) func(*http.Request, chronoshttp.Access) (string, er
 	}
 }
 
-// withClientToken allows a caller who has the token to enqueue, read and cancel items, but not to change jobs.
+// withClientToken allows a caller who has the token to enqueue, read and cancel items, and to set and remove
+// customers' schedules, but not to change jobs.
 func withClientToken(token string) func(*http.Request, chronoshttp.Access) (string, error) {
 	return func(r *http.Request, a chronoshttp.Access) (string, error) {
 		if !hasToken(r, token) {

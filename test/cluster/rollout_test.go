@@ -258,7 +258,7 @@ func TestLostMajorityIsReported(t *testing.T) {
 			t.Errorf("RemoveMember: %v after %v", err, time.Since(began))
 		}
 		time.Sleep(70 * time.Second)
-		if log := f.Log("a"); strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "recover-from-a-lost-majority") {
+		if log := f.Log("a"); strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "recover-from-a-lost-quorum") {
 			t.Errorf("the log:\n%s", log)
 		}
 	})
