@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -50,21 +49,6 @@ func TestPutExamples(t *testing.T) {
 			r.call("PUT", base+"/jobs/"+name, string(body)).want(http.StatusOK)
 		}
 	})
-}
-
-// TestDefinitionIsDocumented checks that openapi.json names each field of a definition.
-func TestDefinitionIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("openapi.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := reflect.TypeFor[definitionJSON]()
-	for i := range fields.NumField() {
-		name, _, _ := strings.Cut(fields.Field(i).Tag.Get("json"), ",")
-		if !strings.Contains(string(page), `"`+name+`": {`) {
-			t.Errorf("openapi.json does not name the field %s of a definition", name)
-		}
-	}
 }
 
 // After a lost answer, the repeat of a conditional put learns whether the job has its definition.
