@@ -167,9 +167,11 @@ guest: # the shop with payloads of 1 to 200 KB, in 256 MiB on a volume of 1 GiB,
 
 PREVIOUS ?= 8b4f568
 
-.PHONY: upgrade upgrade-crowd enqueue
+.PHONY: upgrade upgrade-ci upgrade-crowd enqueue
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
+upgrade-ci: # without the restores, crashes and migrations of "upgrade"
+	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStepsThroughRollouts'
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
 	$(GO) test ./upgrade -count=1 -timeout 1h -v -previous $(PREVIOUS) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
