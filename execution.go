@@ -608,8 +608,8 @@ type InterimLog struct {
 	OutputTruncated bool
 }
 
-// InterimLogs is Logs for the attempts that have not reported their end: the one that runs, and those whose
-// process has died. It is a few seconds behind.
+// InterimLogs returns the logs of an execution's running attempt, and of its attempts whose process has
+// died. It is a few seconds behind.
 func (s *Scheduler) InterimLogs(ctx context.Context, id string) (out []InterimLog, err error) {
 	stored, err := s.readLogs(ctx, id)
 	for _, a := range stored {
@@ -676,8 +676,8 @@ func (s *Scheduler) Payload(ctx context.Context, executionID string) (payload []
 // followersAtOnce is how many IDs of following jobs a list keeps in memory.
 const followersAtOnce = 2048
 
-// Followers is the opposite of Parents: it lists the executions that the end of execution id has caused, by job ID.
-// It looks in the jobs that follow its job now (Job.Follow). After a Redrive, only the newest end counts.
+// Followers lists the executions that the end of an execution has started (Job.Follow), sorted by job ID. It looks
+// only in the jobs that still follow that job. After a Redrive, only the newest end counts.
 func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Execution, error] {
 	job, exec, err := splitExecution(id)
 	if err != nil {

@@ -473,8 +473,8 @@ func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkp
 	return err
 }
 
-// NewLogHandler returns newHandler(out), extended so that what a job's handler logs with its context
-// is also kept with the attempt, for Scheduler.Logs and the dashboard:
+// NewLogHandler returns a slog.Handler that also keeps the lines of a job's handler with its attempt. It logs like
+// newHandler(out), and keeps the lines that have the attempt's context, for Scheduler.Logs and the dashboard:
 //
 //	log := slog.New(chronos.NewLogHandler(os.Stderr, func(w io.Writer) slog.Handler {
 //		return slog.NewJSONHandler(w, options)

@@ -19,7 +19,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how many it
+// CancelAll cancels each unfinished execution that the query selects when the call begins. It returns how many it
 // has canceled or asked to end, even if it fails partway. If the query selects pending executions and no running ones,
 // it leaves those whose first attempt starts meanwhile.
 //
