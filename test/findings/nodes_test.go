@@ -85,6 +85,17 @@ func TestItemRepairsNoRunAtAnOlderLevel(t *testing.T) {
 	})
 }
 
+func TestNextRunRepairsARunAtAnOlderLevel(t *testing.T) {
+	t.Parallel()
+	rig.PlayOlder(t, raftfsm.Level6, "local")
+	troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
+		failFirstRun(s)
+		s.MustPut(chronos.Job{Schedule: chronos.Cron("0 2 * * *")})
+		s.AdvanceTo("02:10:00")
+		want(s.T, s.Scheduler)
+	})
+}
+
 func TestEachNodeOfAClusterHasTheVerdict(t *testing.T) {
 	t.Parallel()
 	rig.PassesMinutes(t)
