@@ -220,6 +220,22 @@ func TestOnlyARunRepairsARun(t *testing.T) {
 	}
 }
 
+func TestRunOfTheJobRepairsNoRunOfAGroup(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if x.Group != "" {
+				return rig.ErrBoom
+			}
+			return nil
+		})
+		s.MustPut(chronos.Job{Schedule: chronos.Cron("5 0 * * *")})
+		_, err := s.Schedule(s.Ctx, "job", "ann", afterMidnight, nil)
+		s.Must(err)
+		s.Pass(10 * time.Minute)
+		want(s.T, s.Scheduler, "failing job ann")
+	})
+}
+
 func TestRunStaysRepairedAfterAnItem(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		failFirstRun(s)
