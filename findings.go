@@ -28,8 +28,8 @@ type Finding struct {
 // They are stable, and later releases may add some.
 //
 // The thresholds depend on a job's usual duration, which is that of the longest successful attempt among its last 20
-// executions. For items and new jobs, the last week of their [Kind] counts, too. A long wait is five minutes, or twice
-// the usual duration if that is longer.
+// executions. For items, and for new jobs without a timeout, the last week of their [Kind] counts, too. A long wait is
+// five minutes, or twice the usual duration if that is longer.
 //
 //   - hung: an attempt has run for ten minutes and for three times the usual duration, or has blocked its job's
 //     schedule for a long wait. [Progress], a checkpoint or a step restarts that time. Without a usual duration, the

@@ -51,11 +51,12 @@ func (l *look) usualOfJob(x *execution) usualDuration {
 			return true
 		})
 	}
-	// Items differ, and a few records miss the rare long ones. A new job resembles the others with its handler.
+	// Items differ, and a few records miss the rare long ones. A new job resembles the others with its handler,
+	// unless its Timeout announces more.
 	if !u.isKnown || !j.isScheduled() {
 		ofKind := l.usualOfKind(j.kind)
 		u.longest = max(u.longest, ofKind.longest)
-		u.isKnown = u.isKnown || ofKind.isKnown
+		u.isKnown = u.isKnown || (ofKind.isKnown && j.def.Timeout == 0)
 	}
 	return *u
 }

@@ -88,3 +88,15 @@ func TestFirstItemsMayFillParallelUntilTheyTimeOut(t *testing.T) {
 		want(s.T, s.Scheduler, "parallel-full job")
 	})
 }
+
+func TestTimeoutOfANewJobCountsMoreThanItsKind(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(hangAfter(10))
+		s.MustPut(chronos.Job{ID: "short", Parallel: 1})
+		s.MustPut(chronos.Job{ID: "long", Timeout: 2 * time.Hour, Schedule: afterMidnight})
+		s.MustPut(chronos.Job{ID: "new", Schedule: afterMidnight})
+		enqueue(s.Node, "short", 10, 0)
+		s.Pass(time.Hour)
+		want(s.T, s.Scheduler, "hung new")
+	})
+}
