@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231174447-d4ded9569cb9
+	github.com/chronos-go/chronos v0.0.0-20261231180438-73494dcff4ad
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
