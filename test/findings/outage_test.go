@@ -12,7 +12,8 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
-var afterMidnight = chronos.Cron("1 0 * * *")
+// afterMidnight avoids the whole minute, at which the log would look at an outage that has reached only some jobs.
+var afterMidnight = chronos.Cron("20 1 0 * * *")
 
 func TestOutageOfAKindIsOneFinding(t *testing.T) {
 	t.Parallel()
@@ -96,7 +97,7 @@ func TestManyDifferentErrorsAreOneFindingWithoutADismissal(t *testing.T) {
 		}
 		s.Pass(20 * time.Minute)
 		f := want(s.T, s.Scheduler, "failing mail-blocked")[0]
-		if !strings.HasSuffix(f.Repair, "chronos redrive --kind h --all --since 2000-01-01T00:01:00Z") || strings.Contains(f.Repair, "dismiss") {
+		if !strings.HasSuffix(f.Repair, "chronos redrive --kind h --all --since 2000-01-01T00:01:20Z") || strings.Contains(f.Repair, "dismiss") {
 			t.Errorf("the repair is %q", f.Repair)
 		}
 	})
@@ -113,7 +114,7 @@ func TestOutageDoesNotEndWhenItsErrorChanges(t *testing.T) {
 			return troubles.ErrRefused
 		})
 		for i := range 6 {
-			s.MustPut(chronos.Job{ID: fmt.Sprint("mail-", i), Schedule: chronos.Cron("1 * * * *")})
+			s.MustPut(chronos.Job{ID: fmt.Sprint("mail-", i), Schedule: chronos.Union(afterMidnight, chronos.Cron("40 1 1 * * *"))})
 		}
 		s.Pass(90 * time.Minute)
 		if lines := linesAbout(log.String(), "failing"); lines != "begins begins" {
