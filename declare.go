@@ -41,7 +41,7 @@ func ownerOf(def *store.Definition) string {
 // owner, because it was Put, becomes this owner's. A job of another owner makes the call fail with an
 // [*OwnerError].
 //
-// A job that is no longer declared starts nothing new. Its running and waiting executions end as usual, including
+// A job that the list leaves out starts nothing new. Its running and waiting executions end as usual, including
 // retries. Then it is removed, and its history stays as Retention says. Until then [JobState].Retiring is set, and
 // Trigger and Backfill return ErrConflict. If the job is declared again before it is removed, it continues.
 //
@@ -75,7 +75,7 @@ type DeclareOptions struct {
 	// Adopt reports whether an existing job that has another owner, or none, becomes this
 	// owner's. Default: only a job without an owner does.
 	Adopt func(existing Job) bool
-	// Remove reports whether an existing job that the owner no longer declares is removed. Default: all such jobs are
+	// Remove reports whether a job of the owner that the list leaves out is removed. Default: all such jobs are
 	// removed.
 	Remove func(existing Job) bool
 }

@@ -52,7 +52,7 @@ func (l *look) usualOfJob(x *execution) usualDuration {
 		})
 	}
 	// Items differ, and a few records miss the rare long ones. A new job resembles the others with its handler,
-	// unless its Timeout announces more.
+	// unless it has a Timeout.
 	if !u.isKnown || !j.isScheduled() {
 		ofKind := l.usualOfKind(j.kind)
 		u.longest = max(u.longest, ofKind.longest)

@@ -70,7 +70,7 @@ func (l *look) checkFailure(x *execution) {
 		l.add(l.lastRunFailed(j.subject(x.Group), x.EndedAt, x))
 	case g.GetLastResult() != "" && !j.needsEachRun(): // the group has run again
 	case store.IsPlainRun(x.Execution) && l.onlyLastRunCounts(j): // checkLastRun decides
-	case store.IsPlainRun(x.Execution) && j.runsRepairEachOther() && x.EndedAt <= j.state.RunsRepairedUntil:
+	case store.IsPlainRun(x.Execution) && j.runsRepairEachOther() && x.EndedAt <= j.state.RunsRepairedUntil: // a later run has succeeded
 	default:
 		if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" && l.isMaskedLastRun(j, x.Due) {
 			l.setLastFailedRun(j, x.EndedAt, x)
