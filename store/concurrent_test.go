@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
@@ -56,6 +57,27 @@ func TestAtOnce(t *testing.T) {
 			wg.Wait()
 			closeStore(t, s)
 		})
+	}
+}
+
+// TestRestoreDuringBegin: a transaction never commits to a generation that a restore has replaced.
+func TestRestoreDuringBegin(t *testing.T) {
+	t.Parallel()
+	var s *Store
+	var restoreNext atomic.Bool
+	s = open(t, Options{InMemory: true, afterPin: func() {
+		if !restoreNext.Swap(false) {
+			return
+		}
+		if err := roundTrip(s); err != nil {
+			t.Error(err)
+		}
+	}})
+	restoreNext.Store(true)
+	jobs(t, s, 0, 10)
+	jobs(t, s, 10, 10) // its digest includes the first commit
+	if err := s.Verify(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -17,15 +17,11 @@ import (
 func (s *Store) Restore(r io.Reader) error {
 	s.restoreOrClose.Lock()
 	defer s.restoreOrClose.Unlock()
-	if !s.txOpen.CompareAndSwap(false, true) {
-		return errTxOpen
-	}
-	defer s.txOpen.Store(false)
-	old, err := s.pin()
+	old, err := s.pinAsWriter()
 	if err != nil {
 		return err
 	}
-	defer old.leave()
+	defer s.leaveAsWriter(old)
 	in, err := openSnapshot(r)
 	if err != nil {
 		return err

@@ -88,6 +88,8 @@ type Options struct {
 	failpoint func(step string) error
 	// beforeNextMemtable is called between the check that files can be created and Badger's attempt, in tests.
 	beforeNextMemtable func()
+	// afterPin is called when a call has chosen its generation, in tests.
+	afterPin func()
 }
 
 // Store is the state of one node. All goroutines may call its methods.
@@ -366,12 +368,34 @@ func (s *Store) live() *generation {
 // pin returns the generation (the copy of the state) in use, and keeps it open until the caller calls
 // its leave method.
 func (s *Store) pin() (*generation, error) {
+	if s.opts.afterPin != nil {
+		defer s.opts.afterPin()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !s.gen.enter() {
 		return nil, ErrClosed
 	}
 	return s.gen, nil
+}
+
+// pinAsWriter is pin for a transaction or a restore, of which there is one at a time. Call leaveAsWriter after use.
+// It keeps other writers out before it pins, because a writer may replace the generation.
+func (s *Store) pinAsWriter() (*generation, error) {
+	if !s.txOpen.CompareAndSwap(false, true) {
+		return nil, errTxOpen
+	}
+	g, err := s.pin()
+	if err != nil {
+		s.txOpen.Store(false)
+	}
+	return g, err
+}
+
+// leaveAsWriter releases the generation from pinAsWriter, and admits the next writer.
+func (s *Store) leaveAsWriter(g *generation) {
+	g.leave()
+	s.txOpen.Store(false)
 }
 
 // startGeneration opens a generation (one copy of the state). It registers it, so that watchDisk can

@@ -43,21 +43,15 @@ type Tx struct {
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
 func (s *Store) Begin() *Tx {
 	t := &Tx{s: s, applied: &Applied{}}
-	t.src = t         // the typed reads, such as Execution, go through t and so see its writes
-	g, err := s.pin() // keeps the store's generation open until g.leave
+	t.src = t // the typed reads, such as Execution, go through t and so see its writes
+	g, err := s.pinAsWriter()
 	if err != nil {
 		t.endErr = err
 		return t
 	}
-	if !s.txOpen.CompareAndSwap(false, true) { // one transaction at a time
-		g.leave()
-		t.endErr = errTxOpen
-		return t
-	}
 	v, err := g.pending.View() // Badger, and the commits that are not flushed yet
 	if err != nil {
-		s.txOpen.Store(false)
-		g.leave()
+		s.leaveAsWriter(g)
 		t.endErr = err
 		return t
 	}
@@ -304,10 +298,9 @@ func (t *Tx) end(why error, committed bool) {
 	t.endErr = why
 	t.cache.end(committed)
 	t.view.Release()
-	t.gen.leave()
+	t.s.leaveAsWriter(t.gen)
 	t.gen = nil
 	t.cache = nil
-	t.s.txOpen.Store(false)
 }
 
 // Commit makes all changes of the transaction visible at once, with the applied index. The Raft log
