@@ -64,7 +64,7 @@ func fetch(t *testing.T, server http.Handler, method, address string) (int, []by
 
 const mountedAPI = "http://host/ops/chronos" + base
 
-// asDocumented writes an ID as docs/http.md says.
+// asDocumented writes an ID as openapi.json says.
 func asDocumented(id string) string {
 	if path.Clean("/"+id) != "/"+id {
 		return strings.ReplaceAll(id, "/", "~")
