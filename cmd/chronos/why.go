@@ -341,7 +341,7 @@ func (e *explanation) aboutUnfinished(x run) {
 	case x.Missing != "": // what the run needs, such as `handler "report"`
 		e.addBlocker("nobody", "start a program that has it", "%s waits: no running node has %s.", subject, x.Missing)
 	case x.Waiting == "room" && !e.programStopped && parallel > 0:
-		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity, and fewer than %s of the job.", subject, plural(parallel, "attempt"))
+		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity. Each node runs at most %s of the job at once.", subject, plural(parallel, "attempt"))
 	case x.Waiting == "room" && !e.programStopped: // "room" is the API's word for free capacity
 		e.addBlocker("capacity", "wait, or raise Options.Concurrency, or Options.PayloadMemory for large payloads", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":

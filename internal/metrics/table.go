@@ -143,6 +143,6 @@ var Readings = []Reading{
 	{Metric{"chronos.job.overdue", "", "1 if the job has not succeeded in time.", jobID}, Gauge, ofJob(func(j *Job) float64 { return truth(j.State.Overdue) })},
 	{Metric{"chronos.job.paused", "", "1 while the job is paused.", jobID}, Gauge, ofJob(func(j *Job) float64 { return truth(j.State.Paused) })},
 	{Metric{"chronos.job.paused_groups", "", "Groups of the job that are paused, by a person or by a failure.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.PausedGroups) })},
-	{Metric{"chronos.job.unfinished", "", "Executions of the job that are not final.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Unfinished) })},
+	{Metric{"chronos.job.unfinished", "", "Unfinished executions of the job, without the buffered ones and delayed items.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Unfinished) })},
 	{Metric{"chronos.job.buffered", "", "Executions of the job that wait for another one of it.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Buffered) })},
 }
