@@ -13,6 +13,7 @@ var (
 
 // Badger imports expvar, which publishes the command line on http.DefaultServeMux. So nothing that users run or copy serves that.
 func TestNothingServesTheDefaultMux(t *testing.T) {
+	t.Chdir(topFolder)
 	texts := pages(t)
 	texts["the code"] = sources(t, func(name string) bool {
 		return !strings.HasSuffix(name, "_test.go") || strings.Contains(name, "example_")

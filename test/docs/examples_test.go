@@ -10,6 +10,7 @@ import (
 
 // pkg.go.dev shows an example with the functions that it calls only if they are all in its file.
 func TestExamplesAreWholePrograms(t *testing.T) {
+	t.Chdir(topFolder)
 	names, err := filepath.Glob("example*_test.go")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("found no examples: %v", err)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestDocsExplainEachFinding(t *testing.T) {
+	t.Chdir(topFolder)
 	page, err := os.ReadFile("docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)

@@ -63,6 +63,7 @@ func hasAnchor(page, anchor string) bool {
 
 // Every link within the repository leads somewhere.
 func TestDocsLinks(t *testing.T) {
+	t.Chdir(topFolder)
 	for name, text := range textFiles(t, ".md") {
 		for _, m := range link.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
 			target := path.Join(path.Dir(name), m[1])
@@ -78,6 +79,7 @@ func TestDocsLinks(t *testing.T) {
 
 // Every page exists that an error, a log line, an alert, a manifest, a script or a comment names.
 func TestDocsNamedInCode(t *testing.T) {
+	t.Chdir(topFolder)
 	count := 0
 	for name, text := range textFiles(t, "", ".go", ".html", ".js", ".json", ".proto", ".sh", ".yaml", ".yml") {
 		for _, page := range pageName.FindAllString(text, -1) {
@@ -93,6 +95,7 @@ func TestDocsNamedInCode(t *testing.T) {
 }
 
 func TestReadmeListsEachPage(t *testing.T) {
+	t.Chdir(topFolder)
 	_, table, _ := strings.Cut(read(t, "README.md"), "\n## Pages\n")
 	for name := range pages(t) {
 		if path.Dir(name) == "docs" && !strings.Contains(table, "("+name+")") {

@@ -117,6 +117,7 @@ var needNoAdvice = []string{
 
 // Each warning and error in the log says what to do, unless Chronos deals with the problem.
 func TestWarningsHaveAdvice(t *testing.T) {
+	t.Chdir(topFolder)
 	lines := warnings(t)
 	if len(lines) < 150 {
 		t.Errorf("only %d messages were found", len(lines))

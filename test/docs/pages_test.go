@@ -9,14 +9,18 @@ import (
 	"testing"
 )
 
+// Each test that reads the repository changes to topFolder, so that it names files as the pages do. A TestMain cannot do
+// that for them: go test would not see the change, and would report a cached result after a page is edited.
+const topFolder = "../.."
+
 // pages are all texts for people, by path.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	for _, pattern := range []string{"*.md", "docs/*.md"} {
 		names, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
+		if len(names) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
 		}
 		for _, name := range names {
 			out[filepath.ToSlash(name)] = read(t, name)
@@ -54,6 +58,7 @@ func squeezed(code string) string { return strings.Join(strings.Fields(code), " 
 
 // Every Go snippet of the documentation is in a file that is compiled.
 func TestDocsSnippets(t *testing.T) {
+	t.Chdir(topFolder)
 	code := sources(t, func(string) bool { return true })
 	n := 0
 	for name, text := range pages(t) {
@@ -88,6 +93,7 @@ func quotes(page string) (out []string) {
 
 // What troubleshooting.md quotes is what the code says.
 func TestDocsErrors(t *testing.T) {
+	t.Chdir(topFolder)
 	code := sources(t, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 	code = strings.ReplaceAll(code, `\"`, `"`)
 	said := quotes(read(t, "docs/troubleshooting.md"))
@@ -104,6 +110,7 @@ func TestDocsErrors(t *testing.T) {
 
 // The tests that test/README.md names exist.
 func TestDocsProofs(t *testing.T) {
+	t.Chdir(topFolder)
 	tests := sources(t, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "test/README.md"), -1)
 	if len(named) < 30 {

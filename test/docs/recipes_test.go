@@ -60,6 +60,7 @@ var (
 )
 
 func TestRecipes(t *testing.T) {
+	t.Chdir(topFolder)
 	rows := recipe.FindAllStringSubmatch(read(t, "docs/schedules.md"), -1)
 	if len(rows) != len(firstDue) {
 		t.Errorf("the page has %d recipes, and firstDue has %d", len(rows), len(firstDue))
@@ -86,6 +87,7 @@ func TestRecipes(t *testing.T) {
 // TestScheduleExpressions parses the expressions in docs/schedules.md: indented lines,
 // and quoted text with at least five fields.
 func TestScheduleExpressions(t *testing.T) {
+	t.Chdir(topFolder)
 	page := strings.ReplaceAll(read(t, "docs/schedules.md"), `\|`, "|") // as a table escapes it
 	found := regexp.MustCompile("(?m)^    (.+)$|`([0-9*c][^`= ]*(?: [^` ]+){4,})`").FindAllStringSubmatch(page, -1)
 	if len(found) < 9 {

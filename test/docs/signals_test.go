@@ -41,6 +41,7 @@ func whole(code string) bool {
 // Whoever copies a program of ours gets one that drains on Ctrl-C (os.Interrupt) and
 // when docker, Kubernetes or systemd stop it (SIGTERM).
 func TestProgramsCatchSignals(t *testing.T) {
+	t.Chdir(topFolder)
 	programs, parts := map[string]string{}, 0 // by directory
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
