@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -329,11 +330,25 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, bo
 	if err != nil {
 		return err
 	}
-	_, err = c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
-	if err == nil {
-		s.awaitCanceledOnStandby(ctx, selectedExecution{job: body.Job, exec: body.Execution})
+	o, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
+	if err != nil {
+		return s.explainIfRunning(body.Job, body.Execution, o.Res, err)
 	}
-	return err
+	s.awaitCanceledOnStandby(ctx, selectedExecution{job: body.Job, exec: body.Execution})
+	return nil
+}
+
+// explainIfRunning rewords the refusal to change a running execution, and returns any other error as it is. The state
+// machine calls each unfinished execution pending, and stores its answers, so they must be the same in all releases.
+func (s *Scheduler) explainIfRunning(job, exec string, res *raftfsm.Result, err error) error {
+	if res.GetCode() != raftfsm.Code_CODE_CONFLICT {
+		return err
+	}
+	x, readErr := s.readExecution(job, exec)
+	if readErr != nil || x.Status != StatusRunning {
+		return err
+	}
+	return fmt.Errorf("%w: execution %s is already running", ErrConflict, x.ID)
 }
 
 // awaitCanceledOnStandby waits until the nodes have ended those of some canceled executions that are on standby,
@@ -451,7 +466,7 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
 	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
-		return Execution{}, err
+		return Execution{}, s.explainIfRunning(job, exec, redriven.Res, err)
 	}
 	s.watchIfRetired(job)
 	return s.executionAfter(job, redriven.Res), nil

@@ -240,7 +240,7 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 	body := &raftfsm.MoveTrigger{Job: job, Execution: exec, At: triggerTime(at)}
 	o, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "MoveTrigger"}, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
 	if err != nil {
-		return Execution{}, err
+		return Execution{}, s.explainIfRunning(job, exec, o.Res, err)
 	}
 	return s.executionAfter(job, o.Res), nil
 }

@@ -109,6 +109,25 @@ func TestMoveAndCancelTrigger(t *testing.T) {
 	})
 }
 
+func TestRefusalsNameTheStatusOfAnItem(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.IgnoreContext(time.Minute, rig.ErrBoom))
+		r.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}})
+		r.Start()
+		id := r.MustTrigger("job", at("00:00:30")).ID
+		for _, status := range []string{"running", "pending"} {
+			time.Sleep(time.Minute)
+			_, moveErr := r.MoveTrigger(r.Ctx, id, rig.At("04:00:00"))
+			_, redriveErr := r.Redrive(r.Ctx, id)
+			for _, err := range []error{moveErr, redriveErr, r.CancelTrigger(r.Ctx, id)} {
+				if !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), status) {
+					t.Errorf("while it is %s: %v", status, err)
+				}
+			}
+		}
+	})
+}
+
 // A job is deleted with its waiting triggers only if the caller says so.
 func TestDeleteWithTriggers(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
