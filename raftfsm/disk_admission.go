@@ -239,8 +239,8 @@ func (r *spaceReading) warning() *Warning {
 	}[r.pressure]
 	return &Warning{
 		Kind: NoRoom, Nodes: []string{r.roomNode},
-		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d unfinished executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
-			effect, r.state.Bytes>>20, r.state.Unfinished, r.roomNode, r.state.Limit(r.room)>>20),
+		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d due and %d delayed or sleeping executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
+			effect, r.state.Bytes>>20, r.state.Unfinished, r.delayed, r.roomNode, r.state.Limit(r.room)>>20),
 		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive them (canceled ones with --status canceled), erase them, or shorten Retention.Age",
 	}
 }

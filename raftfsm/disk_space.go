@@ -30,6 +30,7 @@ const (
 type spaceReading struct {
 	state    space.State
 	pressure space.Pressure
+	delayed  int64  // executions that wait for a time, which state.Unfinished leaves out
 	room     int64  // the smallest that the state must fit into; 0: no limit is known
 	roomNode string // whose room that is
 	capacity int64  // of this node's volume
@@ -176,15 +177,16 @@ func (n *Node) addPressure(r *spaceReading, before space.Pressure) {
 		return
 	}
 	r.state.LongHistories = n.Level() < Level7
-	r.state.Unfinished = n.countUnfinished()
+	r.state.Unfinished, r.delayed = n.countUnfinished()
 	r.pressure = min(r.state.Pressure(r.room, before), space.ShortFailures)
 	if own > 0 {
 		r.pressure = max(r.pressure, r.state.Pressure(own, before))
 	}
 }
 
-// countUnfinished returns how many executions are due and have not ended. They are counted from feature level 6 on.
-func (n *Node) countUnfinished() (count int64) {
+// countUnfinished returns how many unfinished executions are due, and how many wait for their start time or sleep.
+// They are counted from feature level 6 on.
+func (n *Node) countUnfinished() (due, delayed int64) {
 	_ = n.st.View(func(r *store.Reader) error { // the state machine reports a state that cannot be read
 		kinds, err := r.Kinds()
 		for _, kind := range kinds.GetList() {
@@ -192,9 +194,10 @@ func (n *Node) countUnfinished() (count int64) {
 			if err != nil {
 				return err
 			}
-			count += int64(c.Backlog() + c[store.TallyRunning] + c[store.TallyRetrying])
+			due += int64(c.Backlog() + c[store.TallyRunning] + c[store.TallyRetrying])
+			delayed += int64(c[store.TallyBooked] + c[store.TallySleeping] + c[store.TallyJitter])
 		}
 		return err
 	})
-	return count
+	return due, delayed
 }

@@ -87,6 +87,23 @@ func onSmallDisk(t *testing.T, test func(r *rig.Node, room *atomic.Int64)) {
 	})
 }
 
+func TestFullDiskCountsDelayedItems(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		for range 3 {
+			r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("09:00:00")})
+		}
+		var err error
+		for bytes := 0; bytes < smallRoom && err == nil; bytes += itemBytes {
+			time.Sleep(10 * time.Millisecond)
+			_, err = r.Trigger(r.Ctx, "job", largeItem())
+		}
+		const want = " due and 3 delayed"
+		if !errors.Is(err, chronos.ErrDiskFull) || !strings.Contains(err.Error(), want) {
+			r.T.Errorf("got %v, want %q", err, want)
+		}
+	})
+}
+
 func TestBacklogLeavesRoomForAllButNewWork(t *testing.T) {
 	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
 		r.MustPut(chronos.Job{ID: "alarm", RunOnFullDisk: true})
