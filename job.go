@@ -90,7 +90,8 @@ type Job struct {
 	Concurrency Concurrency
 	// Priority orders executions that wait for capacity, a slot or a rate: higher goes first. From -100 to 100; default
 	// 0. Each minute of waiting adds one point, so that no execution starves. A burst, such as a million jobs that are
-	// due at 09:00, does not overtake jobs with a higher priority in this way.
+	// due at 09:00, does not overtake jobs with a higher priority in this way. After an edit, queued executions keep
+	// their priority.
 	Priority int
 	// MaxRuns ends the schedule after this many scheduled executions. Triggers do not count, and
 	// neither do due times that were skipped, missed or dropped. Default: no limit.
