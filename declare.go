@@ -46,9 +46,7 @@ func ownerOf(def *store.Definition) string {
 // Trigger and Backfill return ErrConflict. If the job is declared again before it is removed, it continues.
 //
 // A paused job with unfinished executions stays until you resume or delete it. A job whose groups have schedules
-// also stays, but those schedules do not run until the job is declared again. A job whose handler no node has
-// stays if it has items with a Payload, Key, Group or At, or queued or sleeping executions; otherwise, its executions
-// are canceled. [NodeStatus].Trouble names the jobs that stay for these reasons.
+// also stays, but those schedules do not run until the job is declared again. [NodeStatus].Trouble names such jobs.
 //
 // Declare checks all jobs first. If any is not valid, it changes nothing and returns a [*DeclareError] that names
 // them. An empty list is not valid unless DeclareOptions.AllowEmpty is set.

@@ -255,9 +255,9 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		if runnable, err := s.someNodeMayRun(r, job.Job.Definition); runnable || err != nil {
 			return err
 		}
-		hasWork, err := hasWorkToKeep(r, id, st)
-		job.removable = !hasWork
-		if hasWork {
+		hasTriggers, err := hasTimedTriggers(r, id, st) // they keep the job, even if no node has the handler now
+		job.removable = !hasTriggers
+		if hasTriggers {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
 		}
 		return err
@@ -275,35 +275,23 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 	return found, err
 }
 
-// hasWorkToKeep reports whether a retired job has unfinished executions that must wait for a node with their handler.
-// Those are all that are delayed, queued or grouped, and any other that is more than a plain run.
-func hasWorkToKeep(r *store.Reader, id string, state *store.Schedule) (found bool, err error) {
+// hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
+// such as "tomorrow at 9". Executions that wait in the job's queue, those with a group, and those that sleep or
+// have just woken up count as well.
+func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found bool, err error) {
 	if state.WaitingTriggers > 0 || state.Queued > 0 || state.ActiveGrouped > 0 {
 		return true, nil
 	}
 	if store.Unfinished(state) == 0 {
 		return false, nil
 	}
-	for _, exec := range state.Buffer {
-		if found, err = isMoreThanPlainRun(r, id, exec); found || err != nil {
-			return found, err
-		}
-	}
-	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (_ bool, err error) {
-		found, err = isMoreThanPlainRun(r, id, exec)
+	// A trigger whose time has come is among the job's active executions. Scan them from the start.
+	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+		x, err := r.Execution(id, exec)
+		found = x.GetTriggerTime() != 0 || (x != nil && store.WokenFrom(x) != 0)
 		return !found, err
 	})
 	return found, err
-}
-
-// isMoreThanPlainRun reports whether an execution has its own payload, key or time, or sleeps or has just woken up.
-// A trigger without any of these, as for RunAtStart, does the same work as a due time.
-func isMoreThanPlainRun(r *store.Reader, job, exec string) (bool, error) {
-	x, err := r.Execution(job, exec)
-	if x == nil || err != nil {
-		return false, err
-	}
-	return x.HasPayload || x.Key != "" || x.TriggerTime != 0 || store.WokenFrom(x) != 0, nil
 }
 
 // canRun reports whether a node has a job's handler, and the labels that the job asks for. A node
@@ -329,7 +317,7 @@ func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob
 	}
 	if err == nil && store.Unfinished(job.State) > 0 {
 		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler,
-			"advice", "if you still need the job, declare it again with its handler")
+			"advice", "if you still need the job, declare it again with its handler, and redrive its canceled items")
 	}
 	return err == nil, err
 }

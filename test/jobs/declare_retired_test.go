@@ -54,56 +54,6 @@ func TestUndeclaredJobWithoutHandlerGoes(t *testing.T) {
 	})
 }
 
-// A release takes jobs and their handler away while items wait. The items run when the handler is back.
-func TestItemsKeepAnUndeclaredJobWithoutHandler(t *testing.T) {
-	t.Parallel()
-	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustHandleAs("fails", rig.Fail)
-		r.Start()
-		declare(r, "app",
-			chronos.Job{ID: "allowed", Handler: "h", Overlap: chronos.OverlapAllowAll},
-			chronos.Job{ID: "buffered", Handler: "h", Overlap: chronos.OverlapBufferAll},
-			chronos.Job{ID: "key", Handler: "h"},
-			chronos.Job{ID: "lone", Handler: "h"},
-			chronos.Job{ID: "retries", Handler: "fails", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}},
-		)
-		items := []chronos.Execution{
-			r.MustTrigger("allowed", chronos.TriggerRequest{}), // the item with a payload is not the first
-			r.MustTrigger("buffered", chronos.TriggerRequest{}),
-			r.MustTrigger("key", chronos.TriggerRequest{Key: "migration"}),
-		}
-		r.AdvanceTo("00:00:01")
-		for _, job := range []string{"allowed", "buffered", "lone", "retries"} {
-			items = append(items, r.MustTrigger(job, chronos.TriggerRequest{Payload: []byte("order")}))
-		}
-		r.AdvanceTo("00:00:10")
-		r.StopFor(time.Second)
-		declare(r, "app", hourly("kept"))
-		r.Start()
-		r.AdvanceTo("00:05:00")
-		findings, err := r.Findings(r.Ctx)
-		r.Must(err)
-		var stuck []string
-		for _, f := range findings {
-			if f.Code == "trouble" {
-				stuck = append(stuck, f.Subject.Job)
-			}
-		}
-		slices.Sort(stuck)
-		rig.WantSame(t, "stuck jobs", stuck, []string{"allowed", "buffered", "key", "lone", "retries"})
-
-		r.MustHandle(rig.Succeed)
-		r.MustHandleAs("fails", rig.Succeed)
-		r.AdvanceTo("00:06:00")
-		for _, item := range items {
-			if x := r.MustExecution(item.ID); x.Status != chronos.StatusSucceeded {
-				t.Errorf("%s: %s", x.Job, rig.RecordText(x))
-			}
-		}
-		wantJobs(r, "kept:app:1")
-	})
-}
-
 // What becomes of a job that is no longer declared depends on what is left of it. The log and the status name
 // those for which a person has to act, and the log does so once.
 func TestWhatKeepsAnUndeclaredJob(t *testing.T) {

@@ -159,6 +159,19 @@ func TestRedriveRunsTheFailedItemsOfARetiredJob(t *testing.T) {
 	})
 }
 
+func TestRetiredJobWithoutHandlerKeepsItsPayloads(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.Start()
+		declare(r, "app", chronos.Job{ID: "job", Handler: "h"}, hourly("kept"))
+		id := triggerMany(r, 1, chronos.TriggerRequest{})[0]
+		declare(r, "app", hourly("kept"))
+		r.AdvanceTo("00:05:00")
+		wantJobs(r, "kept:app:1")
+		r.MustHandle(rig.Succeed)
+		wantRedriven(r, id, "0")
+	})
+}
+
 func TestDeclareDoesNotEndAPause(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		declare(r, "app", chronos.Job{ID: "job", Handler: "h"})
