@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -50,35 +49,6 @@ func TestRepairsOfAnOutageWorkAsPrinted(t *testing.T) {
 			s.Pass(time.Second)
 			if found := w.statusFindings(); len(found) != row.remain {
 				s.T.Errorf("after %s: %+v", command, found)
-			}
-		})
-	}
-}
-
-func TestPrintedDismissalSparesAnErrorThatWasNotShown(t *testing.T) {
-	for name, schedule := range map[string]chronos.Schedule{"items": {}, "an item and the last run": chronos.Cron("1 0 * * *")} {
-		troubles.Play(t, chronos.Options{Logger: quiet}, func(s *troubles.Service) {
-			s.MustHandle(func(_ context.Context, x chronos.Execution) error { return errors.New(string(x.Payload)) })
-			s.MustPut(chronos.Job{Schedule: schedule, Payload: []byte("no mailbox for ada@example.com")})
-			s.MustTrigger("job", chronos.TriggerRequest{Payload: []byte("the template is broken")})
-			s.Pass(70 * time.Second)
-			if schedule.IsZero() {
-				s.MustTrigger("job", chronos.TriggerRequest{})
-			}
-			s.Pass(time.Minute)
-			w := terminalOf(s.T, s.Scheduler)
-			for _, want := range []string{"no mailbox for ada@example.com", "the template is broken"} {
-				found := w.statusFindings()
-				if len(found) != 1 || found[0].Error != want {
-					s.T.Errorf("%s: got %+v, want the error %q", name, found, want)
-					return
-				}
-				_, command, _ := strings.Cut(found[0].Repair, "accept it: chronos ")
-				w.want(exitDone, shellWords(command)...)
-				s.Pass(time.Second)
-			}
-			if found := w.statusFindings(); len(found) > 0 {
-				s.T.Errorf("%s: in the end: %+v", name, found)
 			}
 		})
 	}

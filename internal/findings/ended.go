@@ -129,10 +129,10 @@ func (l *look) lastRunFailed(s Subject, at int64, x *execution) *Finding {
 	}
 	f := &Finding{
 		Code: Failing, Severity: Critical, Subject: s, Since: timeOf(at),
-		Text: sentence("the last run of %s failed %s", nameOf(s.Job, s.Group), ago(l.age(at))),
+		Text:   sentence("the last run of %s failed %s", nameOf(s.Job, s.Group), ago(l.age(at))),
+		Repair: "fix the cause, then: chronos " + again + orDismiss(s, ""),
 	}
 	f.setFailure(x)
-	f.Repair = "fix the cause, then: chronos " + again + orDismiss(s, errorFlag(f.pattern))
 	return f
 }
 
@@ -149,15 +149,6 @@ func orDismiss(s Subject, flags string) string {
 	return "; or accept it: chronos dismiss " + selection(s.Job, s.Group) + " --all" + flags
 }
 
-// errorFlag limits a command to the error that a finding shows, so that a dismissal hides no other. The pattern is
-// empty if retention has removed the failure.
-func errorFlag(pattern string) string {
-	if pattern == "" {
-		return ""
-	}
-	return " --error " + shellWord(pattern)
-}
-
 // checkFailed makes one finding of a job's failed items and its last run.
 func (l *look) checkFailed(j *job) {
 	t := j.failed
@@ -168,7 +159,7 @@ func (l *look) checkFailed(j *job) {
 		l.add(&Finding{
 			Code: Failing, Severity: criticalIf(last != nil || !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern,
 			Text:   sentence("%s of job %s failed%s", l.amount(t, "execution"), j.id, l.when(t)),
-			Repair: "fix the cause, then: chronos redrive " + j.id + " --all" + orDismiss(t.subject, errorFlag(t.pattern)),
+			Repair: "fix the cause, then: chronos redrive " + j.id + " --all" + orDismiss(t.subject, ""),
 		})
 	}
 }

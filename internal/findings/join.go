@@ -129,7 +129,7 @@ func repairOfAll(alike []*Finding) string {
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
 			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
 		}
-		all += errorFlag(first.pattern)
+		all += " --error " + shellWord(first.pattern)
 		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
 	case first.Code == AttemptsFailing || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"
