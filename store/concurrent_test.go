@@ -41,12 +41,26 @@ func TestAtOnce(t *testing.T) {
 				begin(func() error { return s.View(func(r *Reader) error { return wellFormed(ctx, r) }) })
 			}
 			begin(s.Flush)
-			begin(func() error { return roundTrip(s) })
+			committed := make(chan struct{}, 1)
+			begin(func() error {
+				select {
+				case <-committed: // restores in a row would keep the commits out
+				case <-ctx.Done():
+				}
+				return roundTrip(s)
+			})
 			random := rand.New(rand.NewPCG(1, 2))
-			for range testlong.Size(50, 500) {
+			for i := range testlong.Size(50, 500) {
 				err := commitRandom(s, random)
 				for ; errors.Is(err, errTxOpen); err = commitRandom(s, random) { // a restore is under way
 					runtime.Gosched()
+				}
+				select {
+				case committed <- struct{}{}:
+				default:
+				}
+				if err == nil && i%10 == 9 { // most restores of the other goroutine find a transaction open
+					err = roundTrip(s)
 				}
 				if err != nil {
 					t.Error(err)
