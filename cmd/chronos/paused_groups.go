@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // pausedGroup is what the commands need of the pause of a group.
@@ -192,25 +194,5 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 
 // groupCommand returns a command for a group, which the user can paste into a shell.
 func groupCommand(name, jobID, group string) string {
-	return "chronos " + name + " " + jobID + " --group " + shellWord(group)
-}
-
-// shellWord quotes a text, so that a shell passes it on as it is. Unprintable characters need the form $'…'.
-func shellWord(s string) string {
-	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
-	switch {
-	case s != "" && strings.Trim(s, harmless) == "":
-		return s
-	case strings.IndexFunc(s, isUnprintable) < 0:
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	var b strings.Builder
-	for _, c := range []byte(s) {
-		if strings.IndexByte(harmless, c) >= 0 {
-			b.WriteByte(c)
-		} else {
-			fmt.Fprintf(&b, `\%03o`, c)
-		}
-	}
-	return "$'" + b.String() + "'"
+	return "chronos " + name + " " + jobID + " --group " + findings.ShellWord(group)
 }

@@ -129,14 +129,6 @@ func TestWrongUseOfGroups(t *testing.T) {
 	w.says(exitUsage, "retry --all", "needs a job")
 }
 
-func TestShellWord(t *testing.T) {
-	for text, want := range map[string]string{"order-17": "order-17", "a b": "'a b'", "a$(b)c": "'a$(b)c'", "it's": `'it'\''s'`, "a\t1": `$'a\0111'`} {
-		if got := shellWord(text); got != want {
-			t.Errorf("%q is %s, want %s", text, got, want)
-		}
-	}
-}
-
 func TestRetry(t *testing.T) {
 	inBank(t, chronos.Job{Retry: hourly}, func(t *testing.T, b *bank) {
 		b.book(chronos.TriggerRequest{Group: "ann"}, "open", "deposit")

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // A server without the route /findings leaves the verdict to the command. These rules are frozen: they say about such a
@@ -227,7 +229,7 @@ func (e *explanation) aboutJobsWithPausedGroups(ctx context.Context, a *api) err
 func (e *explanation) aboutKinds(kinds []kind) {
 	slower := slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return !k.gotSlower() })
 	for _, k := range slower[:min(len(slower), problemsShown)] {
-		e.addFinding("slower", "chronos runs --kind "+shellWord(k.Name), "Kind %s has got slower: a run takes about %s, and took %s last week.",
+		e.addFinding("slower", "chronos runs --kind "+findings.ShellWord(k.Name), "Kind %s has got slower: a run takes about %s, and took %s last week.",
 			k.Name, medianText(k.lately()), medianText(k.LastWeek))
 	}
 	if others := len(slower) - problemsShown; others > 0 {

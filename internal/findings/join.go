@@ -116,7 +116,7 @@ func countJobs(found []*Finding) int {
 // repairOfAll returns the repair of several findings with one code, kind and pattern.
 func repairOfAll(alike []*Finding) string {
 	first := alike[0]
-	kind := "--kind " + shellWord(first.Subject.Kind)
+	kind := "--kind " + ShellWord(first.Subject.Kind)
 	all := first.Subject.Job
 	if countJobs(alike) > 1 {
 		all = kind
@@ -129,7 +129,7 @@ func repairOfAll(alike []*Finding) string {
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
 			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
 		}
-		all += " --error " + shellWord(first.pattern)
+		all += " --error " + ShellWord(first.pattern)
 		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
 	case first.Code == AttemptsFailing || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"

@@ -85,20 +85,28 @@ func selection(job, group string) string {
 	if group == "" {
 		return job
 	}
-	return job + " --group " + shellWord(group)
+	return job + " --group " + ShellWord(group)
 }
 
-// shellWord quotes a name, so that a person can paste a repair into a shell. Customers may choose the names of groups.
-func shellWord(name string) string {
+// ShellWord quotes a text, so that a person can paste a repair into a shell. Only unprintable characters get
+// the form $'…', which some shells lack.
+func ShellWord(s string) string {
 	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
-	if strings.Trim(name, harmless) == "" {
-		return name
+	switch {
+	case s != "" && strings.Trim(s, harmless) == "":
+		return s
+	case utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }):
+		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 	}
-	quoted := strconv.Quote(name)
-	if escaped := quoted[1 : len(quoted)-1]; escaped != name {
-		return "$'" + strings.ReplaceAll(escaped, "'", `\x27`) + "'"
+	var b strings.Builder
+	for _, c := range []byte(s) {
+		if strings.IndexByte(harmless, c) >= 0 {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, `\%03o`, c)
+		}
 	}
-	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+	return "$'" + b.String() + "'"
 }
 
 // errorOf returns the beginning of the error of an execution's newest attempt. x may be nil.

@@ -2,10 +2,18 @@ package findings
 
 import "testing"
 
-func TestRepairsQuoteGroupsForAShell(t *testing.T) {
-	for name, want := range map[string]string{"shop/7": "shop/7", "a $b c": "'a $b c'", "it's": `'it'\''s'`, "a\n'b": `$'a\n\x27b'`} {
-		if got := shellWord(name); got != want {
-			t.Errorf("%q becomes %s, want %s", name, got, want)
+func TestShellWord(t *testing.T) {
+	for text, want := range map[string]string{
+		"":             "''",
+		"shop/order-7": "shop/order-7",
+		"a $(b) c":     "'a $(b) c'",
+		"it's":         `'it'\''s'`,
+		`Get "a\b"`:    `'Get "a\b"'`, // not every sh knows $'…'
+		"a\t1'":        `$'a\0111\047'`,
+		"a\xff":        `$'a\377'`,
+	} {
+		if got := ShellWord(text); got != want {
+			t.Errorf("%q becomes %s, want %s", text, got, want)
 		}
 	}
 }
