@@ -385,7 +385,8 @@ func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedE
 // Redrive also runs a trigger that was missed, skipped or dropped, and a run after another job
 // (Job.Follow) that was missed because of a restore. If its job is busy, it waits for its turn, whatever
 // Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
-// time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
+// time, until the execution has ended. Redrive returns ErrNotFound after Delete, or once a removed job has been
+// created again.
 //
 // An item with a Group goes to the end of its group. If the group is paused or the job has PauseGroupOnFailure,
 // the item returns to its old place in the group, if it had one.

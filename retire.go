@@ -255,9 +255,9 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		if runnable, err := s.someNodeMayRun(r, job.Job.Definition); runnable || err != nil {
 			return err
 		}
-		hasTriggers, err := hasTimedTriggers(r, id, st) // they keep the job, even if no node has the handler now
-		job.removable = !hasTriggers
-		if hasTriggers {
+		hasWork, err := hasWorkToKeep(r, id, job.StoredJob)
+		job.removable = !hasWork
+		if hasWork {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
 		}
 		return err
@@ -275,23 +275,29 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 	return found, err
 }
 
-// hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
-// such as "tomorrow at 9". Executions that wait in the job's queue, those with a group, and those that sleep or
-// have just woken up count as well.
-func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found bool, err error) {
+// hasWorkToKeep reports whether a retired job has executions that must wait for a node with their handler: those
+// that were triggered for a set time, are queued, have a group, or sleep or have just woken up.
+func hasWorkToKeep(r *store.Reader, id string, job planner.StoredJob) (found bool, err error) {
+	state := job.State
 	if state.WaitingTriggers > 0 || state.Queued > 0 || state.ActiveGrouped > 0 {
 		return true, nil
 	}
 	if store.Unfinished(state) == 0 {
 		return false, nil
 	}
-	// A trigger whose time has come is among the job's active executions. Scan them from the start.
+	// A trigger whose time has come is among the job's active executions, and so is the first item of a queue.
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)
-		found = x.GetTriggerTime() != 0 || (x != nil && store.WokenFrom(x) != 0)
+		found = x != nil && (x.TriggerTime != 0 || store.WokenFrom(x) != 0 || isItemOfQueue(job.Job.Definition, x))
 		return !found, err
 	})
 	return found, err
+}
+
+// isItemOfQueue reports whether an execution has its own payload, and it or its job asks for OverlapQueue.
+func isItemOfQueue(def *store.Definition, x *store.Execution) bool {
+	policies := []store.Overlap{x.Overlap, def.TriggerOverlap, def.Overlap}
+	return x.HasPayload && slices.Contains(policies, store.Overlap_OVERLAP_QUEUE)
 }
 
 // canRun reports whether a node has a job's handler, and the labels that the job asks for. A node
@@ -317,7 +323,7 @@ func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob
 	}
 	if err == nil && store.Unfinished(job.State) > 0 {
 		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler,
-			"advice", "if you still need the job, declare it again with its handler, and redrive its canceled items")
+			"advice", "to run them, register the handler with Handle, and redrive them before you declare the job again")
 	}
 	return err == nil, err
 }

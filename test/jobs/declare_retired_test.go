@@ -54,6 +54,38 @@ func TestUndeclaredJobWithoutHandlerGoes(t *testing.T) {
 	})
 }
 
+// A release lacks a job and its handler, and is rolled back. A redrive could not save the job's only item, because
+// a job that is declared after its removal is a new job.
+func TestSingleQueuedItemKeepsAnUndeclaredJob(t *testing.T) {
+	for name, c := range map[string]struct{ job, triggers, item chronos.Overlap }{
+		"Overlap":                      {job: chronos.OverlapQueue},
+		"TriggerOverlap, as in Define": {triggers: chronos.OverlapQueue},
+		"the item's own policy":        {item: chronos.OverlapQueue},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				job := chronos.Job{ID: "job", Handler: "h", Overlap: c.job, TriggerOverlap: c.triggers}
+				bare := job
+				bare.ID = "bare"
+				r.Start()
+				declare(r, "app", job, bare, hourly("kept"))
+				item := r.MustTrigger("job", chronos.TriggerRequest{Overlap: c.item, Payload: []byte("order")})
+				r.MustTrigger("bare", chronos.TriggerRequest{Overlap: c.item})
+				declare(r, "app", hourly("kept"))
+				r.AdvanceTo("00:05:00")
+				rig.WantSame(r.T, "stuck jobs", slices.Sorted(maps.Keys(r.Status().Trouble)), []string{"job"})
+
+				declare(r, "app", job, hourly("kept"))
+				r.MustHandle(rig.Succeed)
+				r.AdvanceTo("00:06:00")
+				if x := r.MustExecution(item.ID); x.Status != chronos.StatusSucceeded {
+					r.T.Error(rig.RecordText(x))
+				}
+			})
+		})
+	}
+}
+
 // What becomes of a job that is no longer declared depends on what is left of it. The log and the status name
 // those for which a person has to act, and the log does so once.
 func TestWhatKeepsAnUndeclaredJob(t *testing.T) {
