@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/test/client
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231192135-33c1b50b8966
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20261231192135-33c1b50b8966
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261231192135-33c1b50b8966
+	github.com/chronos-go/chronos v0.0.0-20261231205158-840cbe346555
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20261231205158-840cbe346555
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261231205158-840cbe346555
 )
 
 require (
