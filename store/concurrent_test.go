@@ -89,6 +89,9 @@ func TestRestoreDuringBegin(t *testing.T) {
 	}})
 	restoreNext.Store(true)
 	jobs(t, s, 0, 10)
+	if restoreNext.Load() {
+		t.Fatal("no restore was tried")
+	}
 	jobs(t, s, 10, 10) // its digest includes the first commit
 	if err := s.Verify(t.Context()); err != nil {
 		t.Error(err)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -97,8 +98,8 @@ func TestFullDiskCountsDelayedItems(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 			_, err = r.Trigger(r.Ctx, "job", largeItem())
 		}
-		const want = " due and 3 delayed"
-		if !errors.Is(err, chronos.ErrDiskFull) || !strings.Contains(err.Error(), want) {
+		want := regexp.MustCompile(`with [1-9]\d* due and 3 delayed`)
+		if !errors.Is(err, chronos.ErrDiskFull) || !want.MatchString(err.Error()) {
 			r.T.Errorf("got %v, want %q", err, want)
 		}
 	})
