@@ -320,7 +320,7 @@ type destination struct {
 	node, addr string
 }
 
-// dialUntilClosed calls Config.Dial, and interrupts it when the mesh closes.
+// dialUntilClosed calls Config.Dial, and interrupts it with ErrClosed when the mesh closes.
 func (m *Mesh) dialUntilClosed(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -336,7 +336,11 @@ func (m *Mesh) dialUntilClosed(ctx context.Context, addr string) (net.Conn, erro
 		case <-ctx.Done():
 		}
 	}()
-	return m.cfg.Dial(ctx, addr)
+	conn, err := m.cfg.Dial(ctx, addr)
+	if err != nil && m.closed() {
+		return nil, ErrClosed
+	}
+	return conn, err
 }
 
 // connect dials an address, and registers the connection. Its deadline is that of a hello, and it is

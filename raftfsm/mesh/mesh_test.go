@@ -94,6 +94,21 @@ func TestMesh(t *testing.T) {
 	})
 }
 
+func TestDialThatCloseInterruptsReturnsErrClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p pipenet.Network
+		a := start(&p, "one", "a", "addr-a", map[string]string{"b": "addr-b"})
+		a.cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		time.AfterFunc(time.Second, func() { a.Close() })
+		if _, err := a.Dial(t.Context(), Commands, "b"); !errors.Is(err, ErrClosed) {
+			t.Errorf("got %v, want ErrClosed", err)
+		}
+	})
+}
+
 // A node that calls says where it is: it need not be in anybody's list, and the
 // list may be old.
 func TestMeshLearnsAddresses(t *testing.T) {
