@@ -82,17 +82,19 @@ race:
 # run here in which most goroutines meet. "make race" runs all.
 RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./raftfsm/internal/link ./internal/agent ./internal/leader ./internal/planner
 RACE_CI_SKIP  := ^Test(Simulate|Schedule|CatchUp|Count|QueriesAgainstModel)# they compute in one goroutine
-RACE_CI_SOME  := ./store ./raftfsm ./test/cluster
+RACE_CI_NODES := ./raftfsm ./test/cluster
 RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable
 RACE_CI_TESTS := $(RACE_CI_TESTS)|ManyCallers|Proposer|Transfer|FastTakeover|SecretsRotate|GrowsAndShrinks|KilledEphemeral
 RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall|RunsOnce|LeaderCutOff|PlannedStop|Silent)
 
+# The timers of several nodes are often due together, so their tests use one processor to avoid the crash described above.
 race-ci:
 	$(GO) test -race -short -timeout 30m -skip '$(RACE_CI_SKIP)' $(RACE_CI)
-	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' $(RACE_CI_SOME)
+	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' ./store
+	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' -cpu 1 $(RACE_CI_NODES)
 
 race-ci-build: # compiles for race-ci, and runs nothing
-	$(GO) list -race -export -test $(RACE_CI) $(RACE_CI_SOME) > /dev/null
+	$(GO) list -race -export -test $(RACE_CI) ./store $(RACE_CI_NODES) > /dev/null
 
 # go.mod has the lowest Raft that works. This is the other end of the range.
 NEWEST_RAFT = GOFLAGS="$$GOFLAGS -modfile=$(BIN)/newest-raft.mod"
