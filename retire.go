@@ -294,10 +294,16 @@ func hasWorkToKeep(r *store.Reader, id string, job planner.StoredJob) (found boo
 	return found, err
 }
 
-// isItemOfQueue reports whether an execution has its own payload, and it or its job asks for OverlapQueue.
+// isItemOfQueue reports whether an execution has its own payload, and OverlapQueue is the policy that applies to it.
 func isItemOfQueue(def *store.Definition, x *store.Execution) bool {
-	policies := []store.Overlap{x.Overlap, def.TriggerOverlap, def.Overlap}
-	return x.HasPayload && slices.Contains(policies, store.Overlap_OVERLAP_QUEUE)
+	policy := def.Overlap
+	switch {
+	case x.HasOverlap:
+		policy = x.Overlap
+	case def.HasTriggerOverlap:
+		policy = def.TriggerOverlap
+	}
+	return x.HasPayload && policy == store.Overlap_OVERLAP_QUEUE
 }
 
 // canRun reports whether a node has a job's handler, and the labels that the job asks for. A node

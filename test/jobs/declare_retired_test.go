@@ -86,6 +86,21 @@ func TestSingleQueuedItemKeepsAnUndeclaredJob(t *testing.T) {
 	}
 }
 
+func TestItemThatBypassesTheQueueDoesNotKeepAnUndeclaredJob(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.Start()
+		declare(r, "app",
+			chronos.Job{ID: "by-job", Handler: "h", Overlap: chronos.OverlapQueue, TriggerOverlap: chronos.OverlapAllowAll},
+			chronos.Job{ID: "by-item", Handler: "h", TriggerOverlap: chronos.OverlapQueue},
+		)
+		r.MustTrigger("by-job", chronos.TriggerRequest{Payload: []byte("order")})
+		r.MustTrigger("by-item", chronos.TriggerRequest{Payload: []byte("order"), Overlap: chronos.OverlapAllowAll})
+		declare(r, "app", hourly("kept"))
+		r.AdvanceTo("00:05:00")
+		wantJobs(r, "kept:app:1")
+	})
+}
+
 // What becomes of a job that is no longer declared depends on what is left of it. The log and the status name
 // those for which a person has to act, and the log does so once.
 func TestWhatKeepsAnUndeclaredJob(t *testing.T) {
