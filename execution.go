@@ -339,7 +339,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, bo
 }
 
 // explainIfRunning rewords the refusal to change a running execution, and returns any other error as it is. The state
-// machine calls each unfinished execution pending, and stores its answers, so they must be the same in all releases.
+// machine calls a running execution "pending". Its text cannot change, because nodes of all releases must store the
+// same answer.
 func (s *Scheduler) explainIfRunning(job, exec string, res *raftfsm.Result, err error) error {
 	if res.GetCode() != raftfsm.Code_CODE_CONFLICT {
 		return err
