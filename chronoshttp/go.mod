@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261231212851-ce81663d5689
+require github.com/chronos-go/chronos v0.0.0-20261231223223-9675a2c405ac
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
