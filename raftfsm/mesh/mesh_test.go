@@ -64,8 +64,8 @@ func TestMesh(t *testing.T) {
 		if _, err := a.Dial(t.Context(), Commands, "a"); err == nil {
 			t.Error("a node talks to itself")
 		}
-		if _, err := a.Dial(t.Context(), Commands, "gone"); err == nil {
-			t.Error("nobody answered")
+		if _, err := a.Dial(t.Context(), Commands, "gone"); err == nil || errors.Is(err, ErrClosed) {
+			t.Errorf("nobody answered, so want the error of the dial, got %v", err)
 		}
 		if b.Suspend(true) || !b.Suspend(true) {
 			t.Error("Suspend does not tell what was before")
