@@ -8,7 +8,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
@@ -62,7 +61,6 @@ func (st *stage) start(t *testing.T) (play func(step func(*troubles.Service))) {
 	go func() {
 		defer close(ended)
 		options := chronos.Options{Node: "node-1", Release: "v1"}
-		testhook.Of(&options).Process = new(testhook.Process) // makes idle days cheap; see rig.PassesDays
 		troubles.Play(t, options, func(s *troubles.Service) {
 			anybody := func(*http.Request, chronoshttp.Access) (string, error) { return "ann", nil }
 			h, err := chronoshttp.New(chronoshttp.Config{Scheduler: s.Scheduler, Logger: quiet, Authorize: anybody})

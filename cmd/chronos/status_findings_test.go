@@ -52,8 +52,8 @@ func (w *terminal) agreedFindings(s *troubles.Service) []chronos.Finding {
 }
 
 func TestTroubles(t *testing.T) {
-	for trouble := range slices.Chunk(troubles.All, testlong.Size(4, 1)) {
-		t.Run(trouble[0].Name, func(t *testing.T) { testTrouble(t, trouble[0]) })
+	for _, trouble := range troubles.All {
+		t.Run(trouble.Name, func(t *testing.T) { testTrouble(t, trouble) })
 	}
 }
 

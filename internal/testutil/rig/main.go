@@ -8,9 +8,9 @@ import (
 )
 
 // Main runs the tests of a package, checks that they leave no goroutine behind, and returns the
-// code to exit with. In a quick run, it also makes schedulers cheaper: see economize and
+// code to exit with. In a quick run, it also makes the process cheaper: see
 // [testquick.PrepareSimulations].
 func Main(m *testing.M) int {
-	quick = testquick.PrepareSimulations()
+	testquick.PrepareSimulations()
 	return testleak.Run(m)
 }

@@ -6,17 +6,17 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// quick is true if Main has found that this is a quick run. Only then does this file change a scheduler's
-// settings, so the long tests run every scenario with the timers of production.
-var quick bool
+// This file changes a scheduler's settings only in a quick run, so the long tests run every scenario with the timers of
+// production.
 
 // economize saves what most tests of a quick run do not look at. The reserves for a full disk are small, and
 // an idle leader repeats its commit index less often, which is most of the work of a simulated cluster.
 func economize(c *raftfsm.Config) {
-	if quick {
+	if testquick.Is() {
 		c.Guard.Reserve = 256 << 10
 		c.CommitTimeout = 100 * time.Millisecond
 	}
@@ -31,7 +31,7 @@ func PromptFollowers(t testing.TB) {
 // PassesMinutes makes the idle time of a cluster cheaper in a quick run. Heartbeats are as rare as the default lease
 // allows, and a follower may take 0.8 s to learn of a commit. Call it before the test opens nodes.
 func PassesMinutes(t testing.TB) {
-	if !quick {
+	if !testquick.Is() {
 		return
 	}
 	AdjustRaft(t, func(c *raftfsm.Config) {
@@ -45,7 +45,7 @@ func PassesMinutes(t testing.TB) {
 // PassesDays makes the idle time of a scheduler cheaper in a quick run, as chronostest does. Retention runs once an
 // hour, and the scheduler does not watch for a clock that is set. Call it before the test opens the scheduler.
 func PassesDays(t testing.TB) {
-	if quick {
+	if testquick.Is() {
 		adjustOptions(t, func(o *chronos.Options) { testhook.Of(o).Process = new(testhook.Process) })
 	}
 }

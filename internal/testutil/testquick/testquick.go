@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
@@ -15,29 +16,30 @@ import (
 // With a small heap, that starts a collection, after which the runtime returns the pages that the next store needs.
 var ballast []byte //nolint:unused // it only has to exist
 
-// Prepare makes garbage collections rarer, and moves the temporary directory into memory unless TMPDIR is set. Call
-// it first in TestMain. It reports whether this is a quick run. Long tests, benchmarks and campaigns are not: they
-// keep the real disk and the usual heap.
-func Prepare() (quick bool) {
-	if testlong.Size(false, true) || isCampaignOrBenchmark() {
-		return false
+// Is reports whether this is a quick run. Long tests, benchmarks and campaigns are not: they keep the real disk, the usual
+// heap and the timers of production.
+var Is = sync.OnceValue(func() bool { return testlong.Size(true, false) && !isCampaignOrBenchmark() })
+
+// Prepare makes garbage collections rarer in a quick run, and moves the temporary directory into memory unless TMPDIR
+// is set. Call it first in TestMain.
+func Prepare() {
+	if !Is() {
+		return
 	}
 	ballast = make([]byte, 128<<20)
 	if dir := memoryDir(); dir != "" && os.Getenv("TMPDIR") == "" {
 		_ = os.Setenv("TMPDIR", dir) // fails only for an invalid name
 	}
-	return true
 }
 
 // PrepareSimulations calls Prepare, and lets a quick run use one processor, unless GOMAXPROCS is set or the race
 // detector is on. On a simulated clock, goroutines mostly take turns, and waking a second processor for each turn
 // costs a third of the time. The other processors test other packages meanwhile.
-func PrepareSimulations() (quick bool) {
-	quick = Prepare()
-	if quick && !raceDetector && os.Getenv("GOMAXPROCS") == "" {
+func PrepareSimulations() {
+	Prepare()
+	if Is() && !raceDetector && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)
 	}
-	return quick
 }
 
 // isCampaignOrBenchmark reports whether the command line has -bench, or a flag that the tests define themselves.
