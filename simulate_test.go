@@ -145,6 +145,7 @@ func TestSimulateAfter(t *testing.T) {
 
 // H is the hash of the job's ID, and jitter that of the job: as when it is put.
 func TestSimulateHashAndJitter(t *testing.T) {
+	rig.PassesDays(t)
 	job := chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Cron("H H * * *").Jitter(10 * time.Minute)}
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)

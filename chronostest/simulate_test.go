@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // What Simulate says comes true: for a day of each overlap policy, with jobs that
@@ -42,12 +43,13 @@ func TestSimulationComesTrue(t *testing.T) {
 	work := func(ctx chronos.Execution) time.Duration { return takes[ctx.Job] }
 	o := chronostest.Options{Start: from.Add(-time.Second), Zone: loc, Declare: declare(timed(work), jobs...)}
 	bubble(t, o, func(t *testing.T, k *chronostest.Kit) {
-		to := from.Add(24 * time.Hour)
+		span := testlong.Size(7*time.Hour, 24*time.Hour)
+		to := from.Add(span)
 		sim, err := chronos.Simulate(k.Jobs(), from.Add(-time.Second), to, past...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		k.AdvanceTo(to.Add(48 * time.Hour)) // what was buffered or queued has an end
+		k.AdvanceTo(to.Add(2 * span)) // what was buffered or queued has an end
 		type key struct {
 			job string
 			due int64
@@ -75,7 +77,7 @@ func TestSimulationComesTrue(t *testing.T) {
 		for _, x := range rows {
 			t.Errorf("%s at %s was not expected: %s(%s)", x.Job, x.Due, x.Status, x.Reason)
 		}
-		if sim.Instants < 500 || sim.Cut != nil {
+		if sim.Instants < testlong.Size(150, 500) || sim.Cut != nil {
 			t.Errorf("%d instants, cut %q", sim.Instants, sim.Cut)
 		}
 	})

@@ -15,12 +15,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
-var damages = flag.Int("damages", 6, "flipped bits and truncations per file in the damage tests")
+var damages = flag.Int("damages", testlong.Size(2, 6), "flipped bits and truncations per file in the damage tests")
 
 // damaged makes images of a directory with tables, logs and everything else:
 // one after a clean stop, one after a kill. Both hold the same state.

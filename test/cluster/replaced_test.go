@@ -14,6 +14,7 @@ import (
 
 // If the members took both processes for c, each could vote for another leader.
 func TestRemovedNodeDoesNotReturnBesideItsNamesake(t *testing.T) {
+	rig.PassesMinutes(t)
 	for name, c := range map[string]struct{ ephemeral, byHand, restarts bool }{
 		"with a disk":             {byHand: true},
 		"started again":           {byHand: true, restarts: true},

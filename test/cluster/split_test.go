@@ -93,6 +93,7 @@ func TestTheKeptClusterForgetsARecovery(t *testing.T) {
 
 func TestNoWarningOfAnotherClusterInARecovery(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	for _, withPeers := range []bool{false, true} {
 		t.Run(fmt.Sprint("with peers: ", withPeers), func(t *testing.T) {
 			rig.InFleet(t, 5, func(t *testing.T, f *rig.Fleet) {

@@ -192,6 +192,7 @@ func TestClusterUnauthenticated(t *testing.T) {
 // Whoever has a certificate and sends what no node sends, or sends it slowly, does
 // no harm: the connection ends, or waits by itself.
 func TestClusterMalformed(t *testing.T) {
+	rig.PassesMinutes(t)
 	const hours = "\xff\xff\xff\xff\xff\xff"
 	nonsense := []string{
 		strings.Repeat("\x00", 4000), strings.Repeat("\xff", 4000), "GET / HTTP/1.1\r\n\r\n",

@@ -82,6 +82,9 @@ func TestDocsNamedInCode(t *testing.T) {
 	t.Chdir(topFolder)
 	count := 0
 	for name, text := range textFiles(t, "", ".go", ".html", ".js", ".json", ".proto", ".sh", ".yaml", ".yml") {
+		if !strings.Contains(text, ".md") { // much faster than the expression
+			continue
+		}
 		for _, page := range pageName.FindAllString(text, -1) {
 			count++
 			if !exists(strings.TrimPrefix(page, "chronos/blob/main/")) {

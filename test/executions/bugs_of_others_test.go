@@ -278,6 +278,7 @@ func TestRegressionDkron1566LargeOutputs(t *testing.T) {
 // what its policies ask for.
 func TestRegressionOldBackup(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Hour), Misfire: chronos.MisfireSkip})

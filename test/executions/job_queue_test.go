@@ -15,6 +15,7 @@ var queued = chronos.TriggerRequest{Overlap: chronos.OverlapQueue}
 // runs once, oldest first.
 func TestJobQueue(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	const n = 1_200
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(time.Second))

@@ -373,6 +373,7 @@ func jobsOfKind(r *rig.Node, kind, after string) (ids []string) {
 
 func TestKindsAreBounded(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		hook := func(i int) chronos.Job {
 			return chronos.Job{ID: fmt.Sprintf("hook/%03d", i), Webhook: &chronos.Webhook{URL: fmt.Sprintf("https://Shop-%d.example/a?b", i)}}

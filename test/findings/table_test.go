@@ -49,7 +49,7 @@ func TestHealthyServices(t *testing.T) {
 		t.Run(healthy.Name, func(t *testing.T) {
 			log, opts := withLog()
 			troubles.Play(t, opts, func(s *troubles.Service) {
-				healthy.Live(s, time.Duration(testlong.Size(23, 1))*time.Minute+time.Second, func() {
+				healthy.Live(s, time.Duration(testlong.Size(97, 1))*time.Minute+time.Second, func() {
 					if found, err := s.Findings(s.Ctx); (len(found) > 0 || err != nil) && !t.Failed() {
 						t.Errorf("at %v: %+v, %v", time.Now(), found, err)
 					}

@@ -14,7 +14,7 @@ import (
 
 func TestDeadlines(t *testing.T) {
 	delays := []operation{{25, (*world).sleep}, {2, (*world).restart}}
-	playEach(t, testlong.Size(3, 40), []string{"n1"}, func(w *world) {
+	playEach(t, testlong.Size(2, 40), []string{"n1"}, func(w *world) {
 		// Calls come a whole number of steps apart, so these deadlines pass between two of them.
 		w.putJobs(limits{maxElapsed: 30*time.Second + step/2, startDeadline: pick(w, 0, 20*time.Second+step/2)})
 		w.runAll()
@@ -27,7 +27,7 @@ func TestDeadlines(t *testing.T) {
 // Only one node runs items, so that they meet. The others keep the majority.
 func TestItemsThatKillTheirNode(t *testing.T) {
 	troubles := []operation{{30, (*world).sleep}, {200, (*world).killByItem}}
-	playEach(t, testlong.Size(2, 12), []string{"n1", "n2", "n3"}, func(w *world) {
+	playEach(t, testlong.Size(1, 12), []string{"n1", "n2", "n3"}, func(w *world) {
 		w.putJobs(limits{maxLost: 4})
 		w.put("a", job{parallel: 9, perGroup: 2, limits: limits{maxLost: 4}})
 		for i := range 6 {

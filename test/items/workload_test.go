@@ -20,7 +20,7 @@ var (
 	groups = []string{"x", "y", "z"}
 )
 
-func TestOneNode(t *testing.T)    { workloads(t, testlong.Size(4, 10), results, "n1") }
+func TestOneNode(t *testing.T)    { workloads(t, testlong.Size(2, 10), results, "n1") }
 func TestThreeNodes(t *testing.T) { workloads(t, testlong.Size(1, 2), results, "n1", "n2", "n3") }
 func TestSleepers(t *testing.T)   { workloads(t, testlong.Size(2, 4), resultsWithSleeps, "n1") }
 

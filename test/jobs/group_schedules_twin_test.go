@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
@@ -195,7 +196,7 @@ func (w *twins) compare() {
 
 func TestGroupHasTheDueTimesOfAJob(t *testing.T) {
 	t.Parallel()
-	for round := range 12 {
+	for round := range testlong.Size(2, 12) {
 		t.Run(strconv.Itoa(round), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

@@ -316,7 +316,7 @@ func TestLimitsOnOneNode(t *testing.T) {
 		useAll(t, r.Scheduler, jobs)
 		wantAll(t, r.Scheduler, jobs, time.Now().Add(-2*time.Second))
 
-		for _, labels := range []map[string]string{nil, labelsOf(32)} {
+		for _, labels := range testlong.Size([]map[string]string{labelsOf(32)}, []map[string]string{nil, labelsOf(32)}) {
 			r.Opts.Labels = labels
 			r.StopFor(time.Minute)
 			for _, name := range handlersOf(jobs) {

@@ -18,6 +18,7 @@ import (
 // passed, keeps no other job from being put, and runs nothing again.
 func TestPutOfAJobThatIsOver(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for name, job := range map[string]chronos.Job{
 		"date":                {Schedule: chronos.At(rig.At("01:00:00"))},
 		"dates":               {Schedule: chronos.Union(chronos.At(rig.At("00:30:00")), chronos.At(rig.At("01:00:00")))},
@@ -78,6 +79,7 @@ func TestPutOfAJobThatIsOver(t *testing.T) {
 // once. Later than that it does not run: with RemoveAfter that is no error.
 func TestPutOfALateJob(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	all, side := chronos.MisfireAll, chronos.OverlapAllowAll
 	for _, tc := range []struct {
 		name   string

@@ -181,6 +181,7 @@ func TestClusterRestoreLeaderDies(t *testing.T) {
 // it had brought is taken away, and another one may restore.
 func TestClusterRestoreCallerDies(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	t.Run("leader", func(t *testing.T) { restoreLost(t, true) })
 	t.Run("follower", func(t *testing.T) { restoreLost(t, false) })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -197,7 +198,7 @@ func (s *scenario) busyCommand(i int) *command.Command {
 func TestEachEndCountedOnce(t *testing.T) {
 	t.Parallel()
 	ends, left := 0, 0
-	const seeds = 4
+	seeds := testlong.Size(2, 4)
 	for seed := range uint64(seeds) {
 		s := newScenario(t, seed)
 		s.follows = true

@@ -55,7 +55,7 @@ func TestWhatGoesOnStandby(t *testing.T) {
 // TestRandomStandbys mixes results with all that can happen to attempts on standby and to early runs.
 func TestRandomStandbys(t *testing.T) {
 	t.Parallel()
-	seeds := testlong.Size(4, 16)
+	seeds := testlong.Size(2, 16)
 	seen := 0
 	for seed := range uint64(seeds) {
 		p := &player{scenario: newScenario(t, seed), now: 1}
