@@ -3,7 +3,7 @@ version: "2"
 
 run:
   timeout: 30m # in .ci/run it yields to the tests, which can take all of the processor for ten minutes
-  build-tags: [week] # test/week has most of its code behind it
+  build-tags: [campaign, week] # the tests that only test/Makefile runs
 
 linters:
   default: none

@@ -3,6 +3,7 @@
 
 GO  ?= go
 BIN := $(CURDIR)/bin
+LINTER ?= $(BIN)/golangci-lint
 export PATH := $(BIN):$(PATH)
 export GORACE := suppressions=$(CURDIR)/.ci/known-races $(GORACE)
 
@@ -15,7 +16,7 @@ in-modules = @for m in $(MODULES); do echo "$$m: $(1)"; (cd $$m && $(1)) || exit
 
 ## Checks of all modules
 
-.PHONY: check fmt-check tidy-check vet lint test test-long test-long-ci tidy verify vulncheck
+.PHONY: check fmt-check tidy-check vet lint test test-long tidy verify vulncheck
 
 check: fmt-check tidy-check vet lint test
 
@@ -26,33 +27,17 @@ tidy-check:
 	$(call in-modules,$(GO) mod tidy -diff)
 
 vet:
-	$(call in-modules,$(GO) vet ./...)
+	$(call in-modules,$(GO) vet -tags campaign ./...)
 
-lint: $(BIN)/golangci-lint
-	$(call in-modules,$(BIN)/golangci-lint run ./...)
+lint: $(LINTER)
+	$(call in-modules,$(LINTER) run ./...)
 
 test:
 	$(call in-modules,$(GO) test ./...)
 
-# One package at a time, because the stops of real processes fail on an overloaded machine.
+# One package at a time, because the tests of real processes fail on an overloaded machine.
 test-long:
 	$(call in-modules,CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -timeout 30m ./...)
-
-# The long tests whose rules have no quick test, and the sweeps that find the most for their time.
-LONG_CI       := ./raftfsm ./raftfsm/internal/machine ./store ./dispatch ./examples/cluster ./examples/locks
-LONG_CI       += ./test/cluster ./test/operation ./test/jobs ./test/executions
-LONG_CI_TESTS := Recovery|Kill|ClusterSlowLink|ClusterCommitsOnce|RecoverKilledAtEachStep|PeersFileKilled
-LONG_CI_TESTS := $(LONG_CI_TESTS)|Replay|ReplayVaried|WorkIsBoundedWithBacklog|LockModesChangeNoOutcome|RejectedLeavesNothing|SettleAndLoad
-LONG_CI_TESTS := $(LONG_CI_TESTS)|LeaderGoesDuringCrowd|RecoverAFleet|PurgeInACluster|OneNodeGoesBackWithinAWeek|KeepDaysAcrossDeployments
-LONG_CI_TESTS := $(LONG_CI_TESTS)|ClusterFullDiskIsLoggedOnce|RetentionOfManyJobs|DeclareCostsNoMoreThanPutAll
-LONG_CI_TESTS := $(LONG_CI_TESTS)|RegressionDkron1322TwoThousandOneShots|FootprintOfSnapshots|NginxClosesConnections|Show
-
-test-long-ci:
-	@for t in $(subst |, ,$(LONG_CI_TESTS)); do \
-		grep -q "^func Test$$t(" $(LONG_CI:=/*_test.go) || { echo "LONG_CI_TESTS: there is no Test$$t"; exit 1; }; \
-	done
-	CHRONOS_LONG_TESTS=1 $(GO) test -run '^Test($(LONG_CI_TESTS))$$' $(LONG_CI)
-	CHRONOS_LONG_TESTS=1 $(GO) test ./raftfsm/internal/formation
 
 tidy:
 	$(call in-modules,$(GO) mod tidy)
@@ -62,6 +47,31 @@ verify: # the downloaded dependencies are unchanged
 
 vulncheck: $(BIN)/govulncheck # no code calls a function with a known vulnerability; it asks vuln.go.dev
 	$(call in-modules,$(BIN)/govulncheck ./...)
+
+## The same checks in one go, as .ci/run has them
+
+.PHONY: vet-ci lint-ci test-ci test-ci-build
+vet-ci lint-ci test-ci test-ci-build: export GOWORK = $(CURDIR)/.ci/go.work
+
+# A module that go.work lacks makes these targets fail.
+WORK_PACKAGES := $(patsubst %,./%/...,$(filter-out .ci/tools,$(MODULES)))
+# The tests that mostly run other schedulers are left to .ci/nightly.
+TESTED_IN_CI := $(filter-out ./examples/moving/... ./test/bench/...,$(WORK_PACKAGES))
+
+vet-ci:
+	$(GO) vet -tags campaign $(WORK_PACKAGES)
+	GOWORK=off $(MAKE) vet MODULES=.ci/tools
+
+lint-ci: $(LINTER)
+	$(LINTER) run $(WORK_PACKAGES)
+	GOWORK=off $(MAKE) lint MODULES=.ci/tools
+
+test-ci:
+	$(GO) test $(TESTED_IN_CI)
+	GOWORK=off $(MAKE) test MODULES=.ci/tools
+
+test-ci-build: # compiles for test-ci, and runs nothing
+	$(GO) list -export -test $(TESTED_IN_CI) > /dev/null
 
 ## The same code, built in other ways
 
@@ -240,7 +250,7 @@ TOOLS := $(BIN)/golangci-lint $(BIN)/apidiff $(BIN)/govulncheck $(PLUGINS)
 tools: $(TOOLS)
 
 $(TOOLS): .ci/tools/go.mod .ci/tools/go.sum
-	cd .ci/tools && $(GO) build -o $@ $$($(GO) list tool | grep '/$(@F)$$')
+	cd .ci/tools && export GOWORK=off && $(GO) build -o $@ $$($(GO) list tool | grep '/$(@F)$$')
 
 .PHONY: clean
 clean:

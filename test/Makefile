@@ -1,5 +1,6 @@
 # The campaigns: tests that break processes and disks, or try many random cases.
-# A target that ends in -ci is the short run that .ci/run can afford.
+# A target that ends in -ci is the short run that .ci/run can afford. Packages that have only campaigns are behind the
+# build tag "campaign", so that a plain go test does not build them.
 
 GO ?= go
 
@@ -57,15 +58,15 @@ fulldisk-ci:
 SCALE ?= 1
 .PHONY: memory
 memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items
-	$(GO) test ./memory -count=1 -timeout 2h -v -scale $(SCALE)
+	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -scale $(SCALE)
 
 soak: # 1,000 jobs each second
 	$(FAULTS) -run TestSoak -soak $(SOAK)
 
 stops: stops-ci # real processes end within ten seconds of SIGTERM, on a machine that is not overloaded
-	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -count=1 -race
+	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -tags campaign -count=1 -race
 stops-ci:
-	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -count=1
+	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -tags campaign -count=1
 
 ## Three processes
 
@@ -110,9 +111,9 @@ HEARTBEAT  ?= 0 # Cluster.Heartbeat, for a busy machine
 
 .PHONY: rollouts rollouts-ci manifests formations
 rollouts: # processes that discover each other are scaled, replaced and killed under load; one that grows is killed at each step
-	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS) -accidents $(ACCIDENTS) -growth 1 -heartbeat $(HEARTBEAT)
+	$(GO) test ./rollout -tags campaign -count=1 -timeout 2h -v -rollouts $(ROLLOUTS) -accidents $(ACCIDENTS) -growth 1 -heartbeat $(HEARTBEAT)
 rollouts-ci: # once each: a kill during the drain, and connections that go silent
-	$(GO) test ./rollout -count=1 -run 'KilledWhileDraining|ConnectionsGoSilent' -accidents 1 -heartbeat $(HEARTBEAT)
+	$(GO) test ./rollout -tags campaign -count=1 -run 'DNS|KilledWhileDraining|ConnectionsGoSilent' -accidents 1 -heartbeat $(HEARTBEAT)
 manifests: # of examples/kubernetes, against the types of the Kubernetes API; and the build of its Dockerfile
 	$(GO) test -C ../examples/kubernetes . -count=1 -tags manifests
 formations: # simulated nodes start at once and form one cluster; with a planted mistake, two
@@ -126,12 +127,10 @@ DEPLOYMENTS ?= 10
 # The drills mostly wait, so they run at the same time. Without CHRONOS_RCLONE, their backups are in a directory.
 DRILL = $(GO) test -C drill/processes . -count=1 -timeout 1h -v -parallel 4
 
-.PHONY: drill drill-ci backups restore-cost backup-cost backup-lateness
+.PHONY: drill backups restore-cost backup-cost backup-lateness
 
 drill: # processes without a volume are deployed and killed under load: one, a cluster, and a single replica
 	$(DRILL) -losses $(LOSSES) -deployments $(DEPLOYMENTS)
-drill-ci: # one loss, and meanwhile two clean deployments of each kind
-	$(MAKE) drill LOSSES=1 DEPLOYMENTS=2
 
 backups: # a real S3 server that fails, kills at each request, and many random states that carry on
 	$(GO) test -C ../backup/s3store . -count=1 -timeout 30m -v
@@ -155,11 +154,9 @@ PACE   ?= 3
 
 WEEK = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C week . -count=1 -timeout 2h -v -tags week
 
-.PHONY: week week-ci guest
+.PHONY: week guest
 week: # examples/shop goes through eight troubles in a random order, on SQLite and on PostgreSQL; then with planted mistakes
 	$(WEEK) -run 'TestWeek|TestControl' -minute $(MINUTE) -pace $(PACE) -random $(WEEKFLAGS)
-week-ci: # all eight, on SQLite, with shorter minutes and less traffic
-	$(WEEK) -run TestWeek/SQLite $(WEEKFLAGS)
 guest: # the shop with payloads of 1 to 200 KB, in 256 MiB on a volume of 1 GiB, alone and as three nodes; needs root
 	$(WEEK) -run TestGuest -exec 'unshare --mount' $(WEEKFLAGS)
 
@@ -169,11 +166,11 @@ PREVIOUS ?= 8b4f568
 
 .PHONY: upgrade upgrade-ci upgrade-crowd enqueue
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
-	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
+	$(GO) test ./upgrade -tags campaign -count=1 -timeout 20m -v -previous $(PREVIOUS)
 upgrade-ci: # without the restores, crashes and migrations of "upgrade"
-	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStepsThroughRollouts'
+	$(GO) test ./upgrade -tags campaign -count=1 -timeout 20m -v -previous $(PREVIOUS) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStepsThroughRollouts'
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
-	$(GO) test ./upgrade -count=1 -timeout 1h -v -previous $(PREVIOUS) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
+	$(GO) test ./upgrade -tags campaign -count=1 -timeout 1h -v -previous $(PREVIOUS) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
 	$(GO) test -C client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
 
@@ -189,19 +186,15 @@ HOURS ?= 0
 
 SIM = $(GO) test -C sim . -count=1 -timeout 24h -v -seed $(SEED)
 
-.PHONY: sim sim-ci sim-mutants sim-mutants-quick sim-mutants-ci
+.PHONY: sim sim-mutants sim-mutants-quick
 
 sim:
 	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
-sim-ci: # "make test" runs one seed of the dense profile
-	$(MAKE) sim SEEDS=1 HOURS=0.25 SIMFLAGS='-profile medium -nodes 5 -limit 15m'
 
 sim-mutants: # the simulation must catch each planted mistake
 	$(SIM) -run 'TestMutants$$' -mutants 20
 sim-mutants-quick: # those that a short simulation catches, each with the seed that does
 	$(SIM) -run 'TestMutants$$' -mutants 3 -quick
-sim-mutants-ci: # three of them, because each compiles the library again
-	$(SIM) -run 'TestMutants$$' -mutants 3 -quick -mutant 'a fire is dropped|an attempt is run twice|tokens come again'
 
 ## Random input
 

@@ -21,7 +21,7 @@ jobs:
         sections: # all those of .ci/nightly
           - verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
           - wine
-          - oldest-go
+          - oldest-go tests
           - long race
           - crash powercut disks stops memory soak
           - cluster failover load upgrade

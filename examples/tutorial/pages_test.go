@@ -74,6 +74,12 @@ func TestPagesLeadHere(t *testing.T) {
 	mod := strings.ReplaceAll(read(t, "go.mod"), "=> ../..", "=> "+filepath.ToSlash(root))
 	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte(mod), 0o644))
 	must(t, os.WriteFile(filepath.Join(dir, "go.sum"), []byte(read(t, "go.sum")), 0o644))
+	if workspace := os.Getenv("GOWORK"); filepath.IsAbs(workspace) { // in CI, where other versions would compile anew
+		text := strings.NewReplacer("\t../examples/tutorial", "\t.", "\t..", "\t"+root).Replace(read(t, workspace))
+		must(t, os.WriteFile(filepath.Join(dir, "go.work"), []byte(text), 0o644))
+		must(t, os.WriteFile(filepath.Join(dir, "go.work.sum"), []byte(read(t, workspace+".sum")), 0o644))
+		t.Setenv("GOWORK", filepath.Join(dir, "go.work"))
+	}
 
 	for step := range strings.SplitSeq(read(t, "../../docs/tutorial.md"), "\n## ") {
 		if !files.follow(t, step) {

@@ -1,3 +1,5 @@
+//go:build campaign
+
 package shutdown_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build campaign
+
 // Package upgrade restarts processes from an older program to this one while they work, and
 // back: three that are a cluster, node by node, and one that is alone.
 package upgrade
@@ -29,32 +31,45 @@ import (
 
 var previous = flag.String("previous", "", "the commit to upgrade from; without it the test is skipped")
 
-// program builds the node, once for all tests. For the older one the tree of that commit is taken
-// out of the repository, and the node's source put into it.
+// thisTree is the root of the repository.
+const thisTree = "../.."
+
+// treeOf returns the source of a commit with this folder's programs in it, or thisTree for "". All tests share it, so
+// that it compiles once.
+func treeOf(t *testing.T, commit string) string {
+	t.Helper()
+	if commit == "" {
+		return thisTree
+	}
+	tree := filepath.Join(programDir, url.PathEscape("tree-"+commit))
+	programs := filepath.Join(tree, "test", "upgrade")
+	must(t, command(t, ".", "mkdir", "-p", programs))
+	archive := command(t, thisTree, "git", "archive", "--format=tar", "-o", filepath.Join(tree, "tree.tar"), commit, ".", ":!test/upgrade")
+	if out, err := archive.CombinedOutput(); err != nil {
+		t.Skipf("the older program is in the history of the repository, which is not here: %v\n%s", err, out)
+	}
+	must(t, command(t, tree, "tar", "xf", "tree.tar"))
+	must(t, command(t, ".", "cp", "-r", "node", programs))
+	return tree
+}
+
+// program builds the node with a commit, once for all tests.
 func program(t *testing.T, commit string, tags ...string) string {
 	t.Helper()
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
 	binary := filepath.Join(programDir, url.PathEscape("node-"+commit+"-"+strings.Join(tags, "-")))
-	if _, err := os.Stat(binary); err == nil {
-		return binary
+	if _, err := os.Stat(binary); err != nil {
+		must(t, goCommand(t, treeOf(t, commit), "build", "-buildvcs=false", "-tags="+strings.Join(tags, ","), "-o", binary, "./test/upgrade/node"))
 	}
-	tree := root
-	if commit != "" {
-		tree = filepath.Join(programDir, url.PathEscape("tree-"+commit)) // the same for all tags, so that it compiles once
-		must(t, command(t, root, "mkdir", "-p", tree))
-		archive := command(t, root, "git", "archive", "--format=tar", "-o", filepath.Join(tree, "tree.tar"), commit)
-		if out, err := archive.CombinedOutput(); err != nil {
-			t.Skipf("the older program is in the history of the repository, which is not here: %v\n%s", err, out)
-		}
-		must(t, command(t, tree, "tar", "xf", "tree.tar"))
-		must(t, command(t, tree, "mkdir", "-p", "test/upgrade"))
-		must(t, command(t, tree, "cp", "-r", filepath.Join(root, "test/upgrade/node"), "test/upgrade/"))
-	}
-	must(t, command(t, tree, "go", "build", "-buildvcs=false", "-tags="+strings.Join(tags, ","), "-o", binary, "./test/upgrade/node"))
 	return binary
+}
+
+// goCommand runs go in a tree. That of an older commit is outside of CI's workspace.
+func goCommand(t *testing.T, tree string, args ...string) *exec.Cmd {
+	cmd := command(t, tree, "go", args...)
+	if tree != thisTree {
+		cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	}
+	return cmd
 }
 
 func command(t *testing.T, dir, name string, args ...string) *exec.Cmd {

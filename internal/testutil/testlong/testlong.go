@@ -1,5 +1,5 @@
 // Package testlong keeps long tests out of a plain go test, which people run before each commit.
-// make test-long runs them all, and make test-long-ci some.
+// make test-long runs them.
 package testlong
 
 import (
