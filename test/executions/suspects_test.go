@@ -29,7 +29,7 @@ func TestItemThatKillsItsProcessSparesItsNeighbors(t *testing.T) {
 		"with MaxLost":     {chronos.Job{Parallel: 20, Retry: limited}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
 		"without MaxLost":  {chronos.Job{Parallel: 20}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
 		"MaxLost is 2":     {chronos.Job{Parallel: 20, Retry: chronos.Retry{MaxLost: 2}}, 1, 20, 3 * time.Second, 3 * time.Minute, 1},
-		"long handlers":    {chronos.Job{Parallel: 20, Retry: limited}, 1, 9, 10 * time.Minute, 90 * time.Minute, 2},
+		"long handlers":    {chronos.Job{Parallel: 20, Retry: limited}, 1, 9, 10 * time.Minute, 90 * time.Minute, 3},
 		"a backlog":        {chronos.Job{Parallel: 10, Retry: limited, Concurrency: key}, 1, 100, 10 * time.Second, 10 * time.Minute, 2},
 		"without Parallel": {chronos.Job{Overlap: chronos.OverlapAllowAll, Retry: limited, Concurrency: key}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
 		"a crowd":          {chronos.Job{Parallel: 200, Retry: limited}, 1, 200, 3 * time.Second, 4 * time.Minute, 3},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -161,6 +162,9 @@ func (q *busyQueue) wantAllDone() (lost int) {
 			q.T.Fatalf("item %s is %s", x.Note, x.Status)
 		}
 		lost += x.Attempt - 1
+		if strings.Contains(x.Attempts[0].Error, "prefetched") { // that one costs the item nothing
+			lost--
+		}
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
