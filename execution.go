@@ -46,7 +46,7 @@ type Execution struct {
 	// events. It is empty while no node is running.
 	Missing string
 
-	Attempt      int    // number of the current or newest attempt, from 1; a crash can repeat it (docs/queue.md#short-handlers)
+	Attempt      int    // number of the current or newest attempt, from 1
 	FencingToken uint64 // of the newest attempt; grows with every attempt of the job, and needs a 64-bit column
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node
@@ -57,7 +57,7 @@ type Execution struct {
 	//
 	// With Retry.MaxElapsed, it is a prediction: it is set if the next delay would already end too late.
 	// RetryAfter with a shorter delay can still get a retry, and a slow attempt can be the last although
-	// LastAttempt is false.
+	// LastAttempt is false. After a Redrive, further attempts can follow to repeat failed steps; see [Step].
 	LastAttempt bool
 
 	Payload         []byte // only inside a handler
@@ -265,7 +265,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		ID: store.JoinID(job, exec), Job: job, Generation: x.Generation, Version: x.Version,
 		Due: timeFrom(x.Due), Origin: originNames[x.Origin],
 		Status: statusAt(x, now), Stage: stageAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait], Sleeping: x.Sleeping,
-		Attempt: int(x.Attempts), FencingToken: x.Token, Node: x.Node, Target: x.Target,
+		Attempt: int(store.AttemptNumber(x)), FencingToken: x.Token, Node: x.Node, Target: x.Target,
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,

@@ -292,15 +292,16 @@ type Concurrency struct {
 // Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter). After a Sleep,
 // MaxAttempts and MaxElapsed count from the start again.
 //
-// MaxElapsed also applies after a crash, and whatever an attempt waits for. If it passes meanwhile, the
-// execution ends as failed, timed out or lost, with ReasonDeadline. The duration of an attempt that a stop interrupts
+// MaxElapsed counts from the start of the first attempt that fails or postpones, so a crash or a stop ends no work that
+// has not failed. From then on it also applies after a crash, and whatever an attempt waits for. If it passes meanwhile,
+// the execution ends as failed, timed out or lost, with ReasonDeadline. The duration of an attempt that a stop interrupts
 // does not count.
 type Retry struct {
 	MaxAttempts int           // including the first; default 1: no retry. At most 10,000
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first began; default: no limit
+	MaxElapsed  time.Duration // no attempt later than this after the first failed one began; default: no limit
 	NoJitter    bool          // wait the whole delay
 	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were
 	// lost. An attempt is lost if its process died, froze or lost contact before it could
@@ -312,7 +313,8 @@ type Retry struct {
 	// Executions that were lost together twice run apart, so that the healthy ones can finish
 	// (docs/policies.md#items-that-crash-the-process). Each node runs one of them at a time, beside its other work.
 	// More than 32 run in batches, which shrink with each loss; the last attempt that MaxLost allows is never in a
-	// batch. They wait for each other for at most a day, and never beyond MaxElapsed.
+	// batch. After two losses in a row, they wait for three minutes in all. After a third, or before that last attempt,
+	// they wait up to a day for each other, but never beyond MaxElapsed.
 	MaxLost int
 }
 

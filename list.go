@@ -178,6 +178,9 @@ func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, e
 	if x == nil {
 		return Execution{}, err
 	}
+	if x.Standby > 0 && s.dispatcher.Started(store.JoinID(job, exec), x.Token) { // the state learns that one commit later
+		x.Standby = 0
+	}
 	row, err := ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
 	if err != nil {
 		return Execution{}, err
@@ -247,6 +250,7 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			return
 		}
 		selected.Narrowing = bridge.ScopeOf(ctx).Narrowing
+		selected.Caller = s.callingToken(ctx)
 		n := 0
 		for row, err := range ledger.Executions(ctx, s.source(), selected) {
 			if err != nil {
@@ -262,6 +266,14 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			}
 		}
 	}
+}
+
+// callingToken returns the fencing token of the attempt that makes a call, 0 outside a handler.
+func (s *Scheduler) callingToken(ctx context.Context) uint64 {
+	if c := s.callingHandler(ctx); c != nil {
+		return c.attempt.Token
+	}
+	return 0
 }
 
 // ledger checks a query, and converts it for the ledger.

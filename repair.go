@@ -246,6 +246,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 // the limit, and at an error.
 func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledger.Query) iter.Seq2[ledger.Row, error] {
 	q.Narrowing = scope.Narrowing
+	q.Caller = s.callingToken(ctx)
 	if scope.Jobs == nil {
 		return ledger.Executions(ctx, s.source(), q)
 	}

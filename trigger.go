@@ -297,7 +297,7 @@ func (s *Scheduler) WaitingTriggers(ctx context.Context, job string) iter.Seq2[W
 
 const (
 	// A part of a list of triggers is so small that it fits into one log entry. So it is stored as a whole
-	// or not at all.
+	// or not at all, except for the groups in which a replacement waits for a prefetched item.
 	partMaxTriggers = 400
 	partMaxBytes    = 256 << 10
 	// triggerBytes is the most that the command of a trigger has besides the texts of its caller.
@@ -313,7 +313,7 @@ const (
 // index.
 //
 // After an error, the result has exactly the executions that were stored, so requests[len(result):] are
-// left. An execution without an ID stands for a request that was refused although a later one was stored.
+// left. An execution without an ID stands for a request that was not stored although a later one was.
 // If the error matches ErrUncertain, up to 400 of those left may be stored, too: give each a Key, and
 // repeating them is safe.
 func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []TriggerRequest) ([]Execution, error) {

@@ -59,6 +59,8 @@ type (
 	Step = record.Step
 	// StepError is the permanent error of a step.
 	StepError = record.StepError
+	// OwnFailure says where a handler has returned an error that wraps no error of a step.
+	OwnFailure = record.OwnFailure
 	// ErrorValue is an error of one of the program's own types.
 	ErrorValue = record.ErrorValue
 	// JobChange is the record changes/{job}/{number}: who changed a job, and how.

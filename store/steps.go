@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -49,6 +50,13 @@ func StepsToContinue(c *Checkpoint, attemptsBeforeRedrive int32) (*Steps, error)
 	if err != nil {
 		return nil, err
 	}
+	if steps.OwnFailure == nil && slices.ContainsFunc(steps.List, func(s *Step) bool { return s.Error != nil }) {
+		// An older release has not noted where the handler has failed. Most handlers do that after their last step.
+		steps.OwnFailure = &OwnFailure{Attempt: c.Attempt, Steps: int32(len(steps.List) + len(steps.Unhandled))}
+	}
+	if own := steps.OwnFailure; own != nil && own.Attempt <= attemptsBeforeRedrive {
+		own.Repeating = false // each redrive tries the kept errors first
+	}
 	for _, failed := range steps.Unhandled {
 		finished := slices.ContainsFunc(steps.List, func(s *Step) bool { return s.Name == failed.Name })
 		if !finished && failed.Error.GetAttempt() > attemptsBeforeRedrive {
@@ -64,6 +72,9 @@ func EncodeSteps(steps *Steps) ([]byte, error) {
 	out := &Steps{}
 	out.ProtoReflect().SetUnknown(steps.ProtoReflect().GetUnknown())
 	for _, step := range steps.List {
+		if step.Error != nil && out.OwnFailure == nil {
+			out.OwnFailure = cmp.Or(steps.OwnFailure, &OwnFailure{})
+		}
 		if step.Error != nil && !step.Error.Handled {
 			out.Unhandled = append(out.Unhandled, step)
 		} else {
@@ -77,7 +88,11 @@ func EncodeSteps(steps *Steps) ([]byte, error) {
 // It returns 0 if the newest attempt did not end with a sleep, or if the execution was canceled in its sleep
 // and then redriven.
 func WokenFrom(x *Execution) int64 {
-	if n := len(x.History); n > 0 && x.History[n-1].Number > x.AttemptsBeforeRedrive {
+	n := len(x.History)
+	if NewestAttempt(x).GetLostOnStandby() {
+		n--
+	}
+	if n > 0 && x.History[n-1].Number > x.AttemptsBeforeRedrive {
 		return x.History[n-1].SleepUntil
 	}
 	return 0

@@ -85,7 +85,29 @@ func TestFailedStepsInAnOlderRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data}, 0)
-	if err != nil || !proto.Equal(steps, &Steps{List: old.List}) {
+	if err != nil || !proto.Equal(steps, &Steps{List: old.List, OwnFailure: &OwnFailure{}}) {
 		t.Errorf("after it has finished the step: %v (%v)", steps, err)
+	}
+}
+
+// So one redrive also finishes a payout that has failed before the upgrade.
+func TestHandlerOfAnOlderReleaseHasFailedAfterItsLastStep(t *testing.T) {
+	data, err := proto.Marshal(&Steps{
+		List:      []*Step{FailedStep("a", 1, &StepError{Attempt: 1, Handled: true}), {Name: "b"}},
+		Unhandled: []*Step{FailedStep("c", 1, &StepError{Attempt: 1})},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data, Attempt: 1}, 1)
+	if err != nil || !proto.Equal(steps.OwnFailure, &OwnFailure{Attempt: 1, Steps: 3}) {
+		t.Errorf("got %v (%v)", steps, err)
+	}
+}
+
+func TestLossOnStandbyHidesNoSleep(t *testing.T) {
+	x := &Execution{Attempts: 1, History: []*Attempt{{Number: 1, SleepUntil: 7}, {Number: 2, LostOnStandby: true}}}
+	if got := WokenFrom(x); got != 7 {
+		t.Errorf("it has woken from %d", got)
 	}
 }

@@ -129,6 +129,18 @@ func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, 
 	})
 }
 
+// NewestAttempt returns the last attempt in the history of an execution, nil if there is none.
+func NewestAttempt(x *Execution) *Attempt {
+	if n := len(x.GetHistory()); n > 0 {
+		return x.History[n-1]
+	}
+	return nil
+}
+
+// AttemptNumber returns the highest number that an attempt of an execution has. It is above x.Attempts after a loss on
+// standby, because the execution then keeps its place among those that have not started.
+func AttemptNumber(x *Execution) int32 { return max(x.Attempts, NewestAttempt(x).GetNumber()) }
+
 // HasStarted reports whether an execution has had an attempt since it was created or last redriven.
 func HasStarted(x *Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive }
 

@@ -3,6 +3,7 @@ package commit
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,6 +68,7 @@ func (b *batch) propose(ctx context.Context) {
 // finish waits for the results of a batch, and answers each change. It repeats those that are stale.
 func (b *batch) finish(ctx context.Context) (firstErr error) {
 	b.proposing.Wait()
+	b.awaitNodes(ctx)
 	for n, res := range b.results {
 		var err error
 		switch {
@@ -83,23 +85,42 @@ func (b *batch) finish(ctx context.Context) (firstErr error) {
 
 // waitsForNode reports whether a command is stale because a node has yet to give its execution back.
 func waitsForNode(res *raftfsm.Result) bool {
-	return res.Code == raftfsm.Code_CODE_STALE && res.Status == store.Status_STATUS_PENDING
+	return res.GetCode() == raftfsm.Code_CODE_STALE && res.Status == store.Status_STATUS_PENDING
 }
 
 // askAgainMax is the longest pause between two tries of a command that waits for a node.
 const askAgainMax = 250 * time.Millisecond
 
-// repeat builds and proposes change i again while it is stale: its job changed after it was read, or a node has yet to
-// give its execution back.
-func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
-	var cmd *raftfsm.Command
-	for delay := time.Millisecond; res.Code == raftfsm.Code_CODE_STALE; delay = min(2*delay, askAgainMax) {
-		if waitsForNode(res) {
-			select {
-			case <-time.After(delay):
-			case <-ctx.Done():
+// awaitNodes proposes the commands that wait for a node again, together and in order, until none is left. They keep
+// their IDs, by which a copy of their request finds the answers.
+func (b *batch) awaitNodes(ctx context.Context) {
+	for delay := time.Millisecond; b.err == nil && slices.ContainsFunc(b.results, waitsForNode); delay = min(2*delay, askAgainMax) {
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			b.err = ctx.Err()
+			return
+		}
+		var places []int
+		var cmds []*raftfsm.Command
+		for n, res := range b.results {
+			if waitsForNode(res) {
+				places = append(places, n)
+				cmds = append(cmds, b.cmds[n])
 			}
 		}
+		results, err := b.log.Node().ProposeFrom(ctx, b.Source, cmds)
+		b.err = errs.Translate(err)
+		for i, res := range results {
+			b.results[places[i]] = res
+		}
+	}
+}
+
+// repeat builds and proposes change i again while it is stale, because its job changed after it was read.
+func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
+	var cmd *raftfsm.Command
+	for res.Code == raftfsm.Code_CODE_STALE {
 		err := ctx.Err()
 		if err == nil && waitsForDeletion(res) {
 			_, err = b.log.Propose(ctx, continueDeletion(b.changes.Job(i)))

@@ -21,7 +21,7 @@ func (l *look) checkRetries(x *execution) {
 	if x.setbacks() == 0 || isHeld || l.groupPause(j, x.Group) != nil {
 		return
 	}
-	lastFailure := cmp.Or(newestAttempt(x.Execution).GetEnded(), x.ReadyAt)
+	lastFailure := cmp.Or(store.NewestAttempt(x.Execution).GetEnded(), x.ReadyAt)
 	since := cmp.Or(x.FirstStart, lastFailure)
 	isLonely := since >= j.state.LastSuccess
 	if x.Failures > 0 { // a single crash loses many attempts

@@ -111,17 +111,9 @@ func ShellWord(s string) string {
 
 // errorOf returns the beginning of the error of an execution's newest attempt. x may be nil.
 func errorOf(x *store.Execution) string {
-	text := cmp.Or(x.GetError(), newestAttempt(x).GetError())
+	text := cmp.Or(x.GetError(), store.NewestAttempt(x).GetError())
 	if len(text) > errorBytesMax {
 		return strings.ToValidUTF8(text[:errorBytesMax], "") + "…"
 	}
 	return text
-}
-
-// newestAttempt returns the attempt that has ended last, nil if there is none.
-func newestAttempt(x *store.Execution) *store.Attempt {
-	if n := len(x.GetHistory()); n > 0 {
-		return x.History[n-1]
-	}
-	return nil
 }

@@ -37,6 +37,9 @@ type Query struct {
 	Narrowing bridge.Narrowing
 	// Passed, unless it is nil, counts and limits the entries of other jobs that the list of one job passes.
 	Passed *bridge.PassedEntries
+	// Caller is the fencing token of the attempt whose handler asks, 0 if there is none. That attempt is running, even if
+	// the state still has it on standby.
+	Caller uint64
 
 	ofKind kindJobs // the jobs of Kind; Executions looks them up
 }
@@ -133,8 +136,11 @@ func (q *Query) selectsError(x *store.Execution) bool {
 	return q.ErrorGroup == "" || hasPattern(x, q.ErrorGroup)
 }
 
-// selectsRecord reports whether the query selects an execution, apart from its job.
+// selectsRecord reports whether the query selects an execution, apart from its job. It first applies q.Caller to x.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
+	if x.Standby > 0 && x.Token == q.Caller {
+		x.Standby = 0
+	}
 	endMatches := q.Ended == store.Always || (x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt))
 	groupMatches := q.Group == "" || x.Group == q.Group
 	originMatches := q.Origin == nil || x.Origin == *q.Origin

@@ -196,19 +196,12 @@ func turnsOutAsCause(x *store.Execution) bool {
 	return x.History[n-1].LostApart && !x.History[n-2].LostApart
 }
 
-func newestAttempt(x *store.Execution) *store.Attempt {
-	if n := len(x.History); n > 0 {
-		return x.History[n-1]
-	}
-	return nil
-}
-
-func stackOf(x *store.Execution) string { return newestAttempt(x).GetStack() }
+func stackOf(x *store.Execution) string { return store.NewestAttempt(x).GetStack() }
 
 // errorOf returns the error of the newest attempt. If the attempt did not report its end, the error
 // is only in the history.
 func errorOf(x *store.Execution) string {
-	if a := newestAttempt(x); x.Error == "" || a.GetStatus() == store.Status_STATUS_LOST {
+	if a := store.NewestAttempt(x); x.Error == "" || a.GetStatus() == store.Status_STATUS_LOST {
 		return a.GetError()
 	}
 	return x.Error

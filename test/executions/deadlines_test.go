@@ -87,6 +87,29 @@ func TestDeploymentEndsNoJobThatOutlastsMaxElapsed(t *testing.T) {
 	})
 }
 
+func TestMaxElapsedEndsNoWorkThatHasNotFailed(t *testing.T) {
+	for name, end := range map[string]func(*chronostest.Kit, string){"kill": (*chronostest.Kit).Kill, "stop": (*chronostest.Kit).Stop} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := withExports(t, chronos.Retry{MaxAttempts: 2, MaxElapsed: 10 * time.Minute}, func(ctx context.Context, x chronos.Execution) error {
+					if x.Attempt == 2 { // the time for retries begins only now
+						return rig.ErrBoom
+					}
+					return rig.Busy(30*time.Minute)(ctx, x)
+				})
+				k.Advance(20 * time.Minute)
+				end(k, "node-1")
+				k.Advance(15 * time.Minute)
+				k.Restart("node-1")
+				k.Advance(31 * time.Minute)
+				if n := countSucceeded(k, "export"); n != 20 {
+					t.Errorf("%d of 20 exports are done", n)
+				}
+			})
+		})
+	}
+}
+
 // The leader commits the retry in time, but its node hears of it too late.
 func TestRetryThatReachesItsNodeLateDoesNotStart(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {

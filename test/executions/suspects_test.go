@@ -2,8 +2,10 @@ package executions
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"regexp"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // A crashLoop is a backlog in which one item kills its process.
@@ -109,4 +112,94 @@ func TestSuspectsMissNoDeadlineAfterAnUnrelatedCrash(t *testing.T) {
 			t.Errorf("%d of 9 items have succeeded: %v", n, err)
 		}
 	})
+}
+
+// killAfter lets time pass before each kill of a node, which starts again at once.
+func killAfter(k *chronostest.Kit, times ...time.Duration) {
+	for _, d := range times {
+		k.Advance(d)
+		k.Kill("node-1")
+		k.Restart("node-1")
+	}
+}
+
+func countSucceeded(k *chronostest.Kit, job string) int {
+	return len(slices.DeleteFunc(k.Executions(job), func(x chronos.Execution) bool { return x.Status != chronos.StatusSucceeded }))
+}
+
+// withExports returns a node that has begun twenty items of the job "export".
+func withExports(t *testing.T, retry chronos.Retry, h chronos.Handler) *chronostest.Kit {
+	k := chronostest.New(t, chronostest.Options{OnDisk: true, Define: func(s *chronos.Scheduler) {
+		chronos.Define(s, chronos.Job{ID: "export", Parallel: 20, Retry: retry}, func(ctx context.Context, x chronos.Execution, _ struct{}) error { return h(ctx, x) })
+	}})
+	requests := make([]chronos.TriggerRequest, 20)
+	requests[7].Note = "huge"
+	if _, err := k.Scheduler().TriggerAll(t.Context(), "export", requests); err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+func TestTwoUnrelatedKillsCostAFewMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := withExports(t, chronos.Retry{}, rig.Busy(30*time.Minute))
+		killAfter(k, 5*time.Minute, 20*time.Minute)
+		k.Advance(33 * time.Minute)
+		if n := countSucceeded(k, "export"); n != 20 {
+			t.Errorf("%d of 20 exports are done", n)
+		}
+	})
+}
+
+func TestItemThatKillsItsProcessLateSparesItsNeighbors(t *testing.T) {
+	for _, maxLost := range testlong.Size([]int{4}, []int{0, 3, 4}) {
+		synctest.Test(t, func(t *testing.T) {
+			dying := make(chan bool)
+			k := withExports(t, chronos.Retry{MaxLost: maxLost}, func(ctx context.Context, x chronos.Execution) error {
+				if x.Note == "huge" && rig.Busy(5*time.Minute)(ctx, x) == nil {
+					select {
+					case dying <- true:
+					case <-ctx.Done():
+					}
+				}
+				return rig.Busy(8*time.Minute)(ctx, x)
+			})
+			for end := time.Now().Add(6 * time.Hour); countSucceeded(k, "export") < 19 && time.Now().Before(end); {
+				select {
+				case <-dying:
+					killAfter(k, 0)
+				case <-time.After(10 * time.Minute):
+				}
+			}
+			for _, x := range k.Executions("export") {
+				if x.Note != "huge" && (x.Status != chronos.StatusSucceeded || x.Attempt > 4) {
+					t.Errorf("with MaxLost %d, a good item is %s after %d attempts", maxLost, x.Status, x.Attempt)
+				}
+			}
+		})
+	}
+}
+
+func TestScheduleGoesOnBesideAnEndlessSuspect(t *testing.T) {
+	for kills, costs := range map[int]time.Duration{2: 4 * time.Minute, 3: 62 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			k := chronostest.New(t, chronostest.Options{OnDisk: true, Declare: func(s *chronos.Scheduler) error {
+				_, err := s.PutAll(t.Context(), []chronos.Job{{ID: "endless", Handler: "h"}, {ID: "often", Handler: "h", Schedule: chronos.Every(time.Minute)}})
+				return errors.Join(err, s.Handle("h", func(ctx context.Context, x chronos.Execution) error {
+					return rig.Busy(map[string]time.Duration{"endless": 1000 * time.Hour, "often": 40 * time.Second}[x.Job])(ctx, x)
+				}))
+			}})
+			if _, err := k.Scheduler().Trigger(t.Context(), "endless", chronos.TriggerRequest{}); err != nil {
+				t.Fatal(err)
+			}
+			killAfter(k, []time.Duration{70 * time.Second, 10 * time.Second, 3*time.Minute + 5*time.Second}[:kills]...)
+			if x := k.Executions("often")[0]; len(x.Attempts) != kills || x.Final() {
+				t.Fatalf("%d kills have met %d attempts", kills, len(x.Attempts))
+			}
+			k.Advance(costs + 10*time.Minute)
+			if n := countSucceeded(k, "often"); n < 10 {
+				t.Errorf("%d kills have left %d runs", kills, n)
+			}
+		})
+	}
 }

@@ -16,7 +16,7 @@ const (
 	maxAttempts = 3
 	retryDelay  = 20 * time.Second
 	keySlots    = 3
-	// suspectAfter is the number of losses after which an item runs apart from others that have as many.
+	// After suspectAfter losses in a row, an item may wait for others that have as many. After one more, it does.
 	suspectAfter = 2
 	// suspectWait is how long a suspect may take to notice that it can run: its delay, and the turns of the others.
 	suspectWait = 3 * time.Minute
@@ -80,7 +80,9 @@ type item struct {
 	started    bool // since its last redrive
 	attempted  bool // ever
 	losses     int  // since its last redrive or sleep
+	lostInRow  int
 	suspect    bool
+	runsApart  bool      // it is a suspect that does not give up waiting
 	idleSince  time.Time // from when on it could have run, while it is a suspect
 	deadline   time.Time // for the start of its next attempt
 	began      time.Time // its newest attempt
@@ -297,14 +299,15 @@ func (m *model) again(x *item, at time.Time) {
 // sleep records an attempt that has ended in a sleep.
 func (m *model) sleep(x *item, until time.Time) {
 	x.sleeps++
-	x.slept, x.failures, x.losses, x.suspect, x.deadline = true, 0, 0, false, time.Time{}
+	x.slept, x.failures, x.losses, x.deadline = true, 0, 0, time.Time{}
+	x.clearSuspicion()
 	m.again(x, until)
 }
 
 // fail records a failed attempt.
 func (m *model) fail(x *item, permanent bool, retryAt time.Time) {
 	x.failures++
-	x.suspect = false
+	x.clearSuspicion()
 	if permanent || x.failures >= maxAttempts {
 		m.giveUp(x, chronos.StatusFailed, chronos.ReasonNone)
 	} else {
@@ -314,7 +317,8 @@ func (m *model) fail(x *item, permanent bool, retryAt time.Time) {
 
 // postpone records an attempt that asks for another.
 func (m *model) postpone(x *item, until time.Time) {
-	x.suspect = false
+	x.clearSuspicion()
+	x.deadline = m.deadlineAfterFailure(x)
 	if x.isTooLate(until) {
 		m.giveUp(x, chronos.StatusFailed, chronos.ReasonNone)
 	} else {
@@ -336,6 +340,16 @@ func (m *model) giveUp(x *item, status chronos.Status, reason chronos.Reason) {
 }
 
 func (x *item) isTooLate(at time.Time) bool { return !x.deadline.IsZero() && at.After(x.deadline) }
+
+// deadlineAfterFailure returns the deadline that an item has if its running attempt fails or postpones.
+func (m *model) deadlineAfterFailure(x *item) time.Time {
+	if d := m.jobs[x.job].maxElapsed; d > 0 && x.deadline.IsZero() {
+		return x.began.Add(d)
+	}
+	return x.deadline
+}
+
+func (x *item) clearSuspicion() { x.lostInRow, x.suspect, x.runsApart = 0, false, false }
 
 // setStartDeadline gives an item that has never run its time to start.
 func (m *model) setStartDeadline(x *item, now time.Time) {
@@ -388,7 +402,8 @@ func (m *model) redrive(x *item, now time.Time) {
 		m.join(x, now)
 		m.passOverdue(x)
 	}
-	x.failures, x.started, x.superseded, x.slept, x.losses, x.suspect = 0, false, false, false, 0, false
+	x.failures, x.started, x.superseded, x.slept, x.losses = 0, false, false, false, 0
+	x.clearSuspicion()
 	m.setStartDeadline(x, now)
 	m.repaired(x)
 }
@@ -400,7 +415,9 @@ func (m *model) stop(node string, crash bool, now time.Time) {
 		x.cutShort = true
 		if crash {
 			x.losses++
-			x.suspect = x.suspect || x.losses >= suspectAfter
+			x.lostInRow++
+			x.runsApart = x.lostInRow > suspectAfter || x.losses+1 == m.jobs[x.job].maxLost
+			x.suspect = x.runsApart || x.lostInRow == suspectAfter
 		} else if !x.deadline.IsZero() {
 			x.deadline = x.deadline.Add(now.Sub(x.began))
 		}
@@ -527,7 +544,7 @@ func (m *model) start(x *item, node string, now time.Time) error {
 		return fmt.Errorf("%v starts without a slot", x)
 	case m.usedRateSince(x.lane, now.Add(-ratePeriod)):
 		return fmt.Errorf("%v starts beyond the rate of its group", x)
-	case x.suspect && m.triesSuspect(node):
+	case x.runsApart && m.count(func(y *item) bool { return y.runsApart && y.state == running && y.node == node }) > 0:
 		return fmt.Errorf("%v starts beside another suspect", x)
 	}
 	for _, y := range m.items { // lanes take turns: none starts two items while another waits with one
@@ -543,9 +560,6 @@ func (m *model) start(x *item, node string, now time.Time) error {
 	}
 	if !x.started || x.slept {
 		x.deadline = time.Time{}
-		if d := m.jobs[x.job].maxElapsed; d > 0 {
-			x.deadline = now.Add(d)
-		}
 	}
 	x.state, x.node, x.started, x.attempted, x.slept = running, node, true, true, false
 	x.began, x.cutShort = now, false
@@ -566,7 +580,7 @@ func (m *model) idle() error {
 		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x) && !m.mayAwaitRate(x); {
 		case !x.inTurn:
 			x.passedBy = nil
-		case !m.anyRoom(x.job), m.jobs[x.job].hasKey && slots >= keySlots, x.suspect && m.triesSuspect(x.node):
+		case !m.anyRoom(x.job), m.jobs[x.job].hasKey && slots >= keySlots, x.runsApart && m.triesSuspect(x.node):
 		case x.suspect && time.Since(idleSince) < suspectWait:
 			x.idleSince = idleSince
 		default:

@@ -139,7 +139,8 @@ func (w *world) judgeStarts() {
 		w.must(w.m.start(x, a.Node, a.began))
 		w.same("payload", string(a.Payload), x.payload)
 		if !x.superseded {
-			w.same(fmt.Sprint("LastAttempt of ", x), a.LastAttempt, x.failures == maxAttempts-1 || x.isTooLate(a.began.Add(retryDelay)))
+			failed := item{deadline: w.m.deadlineAfterFailure(x)}
+			w.same(fmt.Sprint("LastAttempt of ", x), a.LastAttempt, x.failures == maxAttempts-1 || failed.isTooLate(a.began.Add(retryDelay)))
 		}
 		_, has := chronos.LastCheckpoint(a.ctx)
 		w.same(fmt.Sprint("checkpoint of ", x), has, x.checkpoint)

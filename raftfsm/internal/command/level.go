@@ -37,8 +37,10 @@ const (
 	// Level7 keeps large values in files of their own, lets a node limit the attempts of jobs for whose payloads
 	// it has no memory, shortens the history of attempts on a full disk, and lengthens the leases of starved nodes.
 	Level7 uint32 = 7
+	// Level8 changes what a crash costs executions that have not failed, and those on standby.
+	Level8 uint32 = 8
 	// Level is the highest level that this program knows.
-	Level = Level7
+	Level = Level8
 )
 
 // ErrLevel means that only a newer program knows a state or a command.

@@ -128,10 +128,10 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	if err := e.setPreviousSuccess(job, x); err != nil { // the handler may ask for it
 		return err
 	}
-	x.Attempts++
+	x.Attempts = store.AttemptNumber(x) + 1
 	x.NotAhead = false
 	x.AssignedFor = never
-	if job.definition().Retry.GetMaxElapsed() > 0 && e.follows(retriesHaveDeadline) { // a lost attempt reports no start
+	if job.definition().Retry.GetMaxElapsed() > 0 && e.interruptionsBeginDeadline() { // a lost attempt reports no start
 		x.AssignedFor = max(x.ReadyAt, e.now)
 	}
 	if job.definition().Sticky { // the job prefers the node that ran it last

@@ -6,9 +6,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// The first attempt of an execution must start by its start deadline (Job.StartDeadline), and each later one by its
-// retry deadline (Retry.MaxElapsed). While the execution waits, the planner watches the deadline. A node gives back an
-// attempt that it cannot start in time.
+// The first attempt of an execution must start by its start deadline (Job.StartDeadline). Once an attempt has failed or
+// postponed, each later one must start by the retry deadline (Retry.MaxElapsed). While the execution waits, the planner
+// watches the deadline. A node gives back an attempt that it cannot start in time.
 //
 // Only the start deadline is also an obstacle (before_start.go). An execution that misses the other has failed, which
 // may pause its job, and that must not happen while an entry goes through the queues.
@@ -53,10 +53,17 @@ func (e *entry) hasMoreTime(job *jobState, x *store.Execution) bool {
 	return present != x.DeadlineAt && !isPast(present, e.now)
 }
 
+// interruptionsBeginDeadline reports whether a lost or interrupted attempt gives an execution its retry deadline, as
+// only feature level 7 has it.
+func (e *entry) interruptionsBeginDeadline() bool {
+	return e.follows(retriesHaveDeadline) && !e.follows(deadlineNeedsResult)
+}
+
 // discountInterrupted moves the retry deadline by the duration of an attempt that a stop has just interrupted. So a
 // deployment ends no long job, but the wait for the next attempt counts.
 func (e *entry) discountInterrupted(x *store.Execution, started int64) {
-	if started != never && e.follows(retriesHaveDeadline) {
+	hasDeadline := x.FirstStart != never || e.interruptionsBeginDeadline()
+	if started != never && hasDeadline && e.follows(retriesHaveDeadline) {
 		x.FirstStart = cmp.Or(x.FirstStart, started) + max(e.now-started, 0)
 	}
 }

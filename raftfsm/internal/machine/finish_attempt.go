@@ -47,7 +47,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		if err := e.noteOutcome(job, x, c); err != nil {
 			return nil, err
 		}
-		x.TrialWidth = 0 // its node has survived it
+		clearSuspicion(x) // its node has survived it
 		e.countAttempt(job, c.Started-x.ReadyAt, c.Ended-c.Started)
 		if c.ShortHistory && len(x.History) > 1 {
 			x.Elided += int32(len(x.History) - 1)
@@ -249,6 +249,9 @@ func (e *entry) postpones(job *jobState, c *command.Finish, x *store.Execution) 
 // against a rate limit.
 func (e *entry) uncountAttempt(job *jobState, x *store.Execution) error {
 	x.Attempts--
+	if last := store.NewestAttempt(x); last.GetLostOnStandby() { // the assignment has passed over its number
+		x.Attempts = last.Number - 1
+	}
 	if err := e.uncountStartForGroupRate(job, x); err != nil {
 		return err
 	}

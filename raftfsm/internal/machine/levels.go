@@ -236,6 +236,18 @@ const (
 	itemsRepairNoRuns
 )
 
+// The rules of feature level 8.
+const (
+	// Only losses in a row make a suspect, and their number decides how long it waits for the trials of others.
+	suspicionGrowsWithLosses = levelRule(command.Level8*rulesPerLevel + iota)
+	// Retry.MaxElapsed counts from the first attempt that fails or postpones, and not from a lost or interrupted one.
+	deadlineNeedsResult
+	// An attempt that was on standby on a node that has ended is in the history, and uses up its number.
+	lostStandbyIsRecorded
+	// Replace asks a node for an item on standby, to take the item over.
+	replaceWaitsForStandby
+)
+
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)

@@ -9,13 +9,17 @@ import (
 
 // recoverAttempt takes an execution from a node that has ended, and decides what becomes of it. lostTogether is
 // how many attempts of that node are left to recover.
+//
+// Nodes get attempts ahead of their start, so an attempt that is still wanted and has only waited there is undone. One
+// on standby may have started, so it also enters the history, and the next attempt gets a higher number.
 func (e *entry) recoverAttempt(id, exec string, lostTogether int) error {
 	job, x, err := e.loadExecution(id, exec)
 	if err != nil || x == nil {
 		return err
 	}
 	hasWaited := x.ReadyAt > e.now
-	if isOnStandby(x) {
+	wasOnStandby := isOnStandby(x)
+	if wasOnStandby {
 		hasWaited = x.Attempts > 1 || !x.HasCheckpoint // a checkpoint proves that a first attempt has started
 		x.MayHaveRun = true                            // at the last moment
 	}
@@ -23,33 +27,43 @@ func (e *entry) recoverAttempt(id, exec string, lostTogether int) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.afterLoss(job, exec, x, hasWaited, lostTogether); err != nil {
+	recalledAt := clearRecall(x)
+	stillWanted := !job.deletedSince(x) && !cancelRequested(x)
+	if hasWaited && stillWanted && !runsAtMostOnce(job) { // at most once takes no risk: a clock may have been set back
+		if wasOnStandby && e.follows(lostStandbyIsRecorded) {
+			lost := e.addLostAttempt(x, "the node stopped or was restarted after it had prefetched the item, which may have run")
+			lost.LostOnStandby = true
+		}
+		err = e.undoUnstartedAttempt(job, exec, x, recalledAt)
+	} else {
+		err = e.afterLoss(job, exec, x, lostTogether)
+	}
+	if err != nil {
 		return err
 	}
 	e.countWorkOf(job, x)
 	return e.saveJob(job)
 }
 
-// afterLoss decides what becomes of an execution whose node has ended without reporting a result. Nodes
-// get attempts ahead of their start, so one that is still wanted and has only waited there is undone.
-// Any other is recorded as lost, and the execution is retried or ends.
-func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWaited bool, lostTogether int) error {
-	recalledAt := clearRecall(x)
-	deleted := job.deletedSince(x)
-	atMostOnce := !deleted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	mayHaveRun := !hasWaited || atMostOnce // at most once takes no risk: a clock may have been set back
-	stillWanted := !deleted && !cancelRequested(x)
-	if stillWanted && !mayHaveRun {
-		return e.undoUnstartedAttempt(job, exec, x, recalledAt)
-	}
+// addLostAttempt adds the attempt of a node that has ended to the history.
+func (e *entry) addLostAttempt(x *store.Execution, text string) *store.Attempt {
 	lost := &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
-		Started: x.ReadyAt, Ended: e.now, Status: store.Status_STATUS_LOST,
-		Error: "the node stopped or was restarted before it could report", LostApart: x.TrialWidth == 1,
+		Started: x.ReadyAt, Ended: e.now, Status: store.Status_STATUS_LOST, Error: text,
 	}
 	addAttempt(x, lost)
+	return lost
+}
+
+// afterLoss counts a lost attempt against its execution, which is retried or ends.
+func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, lostTogether int) error {
+	deleted := job.deletedSince(x)
+	lost := e.addLostAttempt(x, "the node stopped or was restarted before it could report")
+	lost.LostApart = e.ranApart(job, x, lostTogether)
 	x.Losses++
-	x.FirstStart = cmp.Or(x.FirstStart, x.AssignedFor)
+	if e.interruptionsBeginDeadline() {
+		x.FirstStart = cmp.Or(x.FirstStart, x.AssignedFor)
+	}
 	repeatAt := e.now + lossDelay(job.definitionOrNil().GetRetry(), x.Losses)
 	if !deleted {
 		e.reportWithJob(job, command.AttemptLost, exec, x)
@@ -59,7 +73,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case cancelRequested(x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
-	case atMostOnce:
+	case runsAtMostOnce(job):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
 	case tooManyLost(job.definition().Retry, x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
@@ -69,7 +83,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 		return e.endAtDeadline(job, exec, x)
 	}
 	e.suspectIfLostOften(job, x, lostTogether)
-	if isSuspect(x) {
+	if isSuspect(x) && !e.waitsOnlyBriefly(job, x) {
 		lost.Error += "; the next attempt waits until it can run apart from other lost ones"
 	}
 	if x.Losses == 1 {

@@ -160,6 +160,8 @@ type entry struct {
 	vacancies []vacancy        // for fillVacancies
 	requests  []standbyRequest // for assignStandbys
 
+	askingAgain []store.GroupID // groups of which a trigger must come again; see awaitStandby
+
 	unlisted ledgerKey         // a new execution, until it enters the active index; saves looking for it there
 	tickRuns map[int64]tickRun // by due time
 

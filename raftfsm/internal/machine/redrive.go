@@ -219,7 +219,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	job.noteAccepted(x)
 	x.Failures = 0
 	x.Losses = 0
-	x.TrialWidth = 0
+	clearSuspicion(x)
 	x.TurnedAwayAt = never
 	x.FirstStart = 0
 	x.EndedAt = 0

@@ -20,6 +20,33 @@ import (
 // attempt. A replacement that runs at once, or has a MaxDelay, does not: while the node is busy, a stream of them
 // would keep the group from ever running.
 
+// awaitStandby has a trigger come again if the item that it would take over is on standby, and asks the node for that
+// item. The group's later triggers in the same entry come again, too, so that they stay in order. It returns nil if the
+// trigger need not wait. No trigger waits for a silent node.
+func (e *entry) awaitStandby(job *jobState, c *command.Trigger) (*command.Result, error) {
+	id := store.GroupID{Job: job.id, Name: c.Group}
+	if slices.Contains(e.askingAgain, id) {
+		return askAgain(), nil
+	}
+	if !c.Replace || c.Group == "" || !e.follows(replaceWaitsForStandby) {
+		return nil, nil
+	}
+	g, err := e.loadGroup(id)
+	if err != nil || g.Running == 0 {
+		return nil, err
+	}
+	first, err := e.firstMember(g, store.ActiveList) // an item on standby is the only one of its group on a node
+	if err != nil {
+		return nil, err
+	}
+	x := first.x
+	if !mayBeUnstarted(x) || store.IsGroupRun(x) || !e.sessionLives(x.Node, x.Incarnation) || e.m.sessions[x.Node].Held {
+		return nil, nil
+	}
+	e.askingAgain = append(e.askingAgain, id)
+	return e.recallAndAskAgain(job, first.exec, x)
+}
+
 // replace has a trigger replace the unstarted executions of its group. It returns nil if there is none to
 // take over, so that the trigger needs its own.
 func (e *entry) replace(job *jobState, c *command.Trigger, startsLater bool) (*command.Result, error) {

@@ -126,10 +126,15 @@ func (e *entry) cancelOnReturn(job *jobState, exec string, x *store.Execution) (
 // recallAndAskAgain answers a command that applies only to an execution which has not started. The proposer repeats
 // it, until the attempt is back or has a slot.
 func (e *entry) recallAndAskAgain(job *jobState, exec string, x *store.Execution) (*command.Result, error) {
-	return &command.Result{Code: command.Code_CODE_STALE, Status: x.Status}, e.recallUntilItCanStart(job.id, exec, x)
+	return askAgain(), e.recallUntilItCanStart(job.id, exec, x)
 }
 
-// asksAgain reports whether an answer is that of recallAndAskAgain.
+// askAgain returns the answer after which the proposer repeats a command.
+func askAgain() *command.Result {
+	return &command.Result{Code: command.Code_CODE_STALE, Status: store.Status_STATUS_PENDING}
+}
+
+// asksAgain reports whether an answer is that of askAgain.
 func asksAgain(res *command.Result) bool {
 	return res.Code == command.Code_CODE_STALE && res.Status == store.Status_STATUS_PENDING
 }

@@ -91,7 +91,7 @@ type supply struct {
 }
 
 // allowsStandby reports whether a job's attempts may start before the state knows how earlier ones have ended, and
-// without a record if their node crashes.
+// without counting as lost if their node crashes.
 func (e *entry) allowsStandby(job *jobState) bool {
 	if !job.exists() || job.state.Paused || e.m.limitingNodes[job.id] > 0 || e.m.sweeps[job.id] != nil {
 		return false

@@ -59,7 +59,7 @@ func TestRandomStandbys(t *testing.T) {
 	seen := 0
 	for seed := range uint64(seeds) {
 		p := &player{scenario: newScenario(t, seed), now: 1}
-		for _, line := range []string{"node id=a inc=1 room=3", "level to=7", "put job=j parallel=2 each=1 attempts=3", "put job=k key=p limit=2 next=2"} {
+		for _, line := range []string{"node id=a inc=1 room=3", fmt.Sprint("level to=", 8-seed%2), "put job=j parallel=2 each=1 attempts=3", "put job=k key=p limit=2 next=2"} {
 			p.line(strings.Fields(line))
 		}
 		for range 250 {

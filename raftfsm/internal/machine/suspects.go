@@ -13,12 +13,18 @@ import (
 // a time, in which it runs one suspect beside its other work. Thousands would take too long that way, so they share
 // trials, which get narrower with each loss.
 //
+// Most crashes have other causes, and trials of long handlers take hours. So after two losses a suspect waits only a few
+// minutes, and then runs beside the trial. Each of the next two losses makes it more patient.
+//
 // A suspect that is turned away waits like a retry, and asks again. In a queue, it would block the items behind it.
 
 const (
 	suspectAfter = 2 // losses
 	// trialNarrowing is the factor by which each loss narrows a trial.
 	trialNarrowing = 32
+
+	// briefWait is how long an execution waits for trials in all, if it has just become a suspect.
+	briefWait = 3 * minute
 
 	// The next trial begins beside one that has lasted this long, because some handlers never return. See
 	// patienceWith.
@@ -36,16 +42,32 @@ func isSuspect(x *store.Execution) bool { return x.GetTrialWidth() > 0 }
 
 // hasLastChance reports whether one more loss would end an execution.
 func hasLastChance(job *jobState, x *store.Execution) bool {
-	return x.Losses+1 == job.definition().Retry.GetMaxLost()
+	return x.Losses+1 == job.definitionOrNil().GetRetry().GetMaxLost()
 }
 
-// patienceWith returns how long a suspect waits for a trial. Other kinds of work, such as a frequent schedule, must not
+// waitsOnlyBriefly reports whether the losses of a suspect justify no more than briefWait. With its last chance it waits
+// in any case, because it would otherwise end together with the cause.
+func (e *entry) waitsOnlyBriefly(job *jobState, x *store.Execution) bool {
+	return x.LossesInRow <= suspectAfter && !hasLastChance(job, x) && e.follows(suspicionGrowsWithLosses)
+}
+
+// patienceWith returns how long a suspect waits for one trial. Other jobs, such as a frequent schedule, must not
 // wait for a long job, unless they are the likely cause.
-func patienceWith(trial *store.Trial, job *jobState, x *store.Execution) int64 {
-	if x.Losses > suspectAfter || job.kind() == trial.Kind {
+func (e *entry) patienceWith(trial *store.Trial, job *jobState, x *store.Execution) int64 {
+	waitsLong := x.LossesInRow > suspectAfter+1 || job.id == trial.Job
+	if !e.follows(suspicionGrowsWithLosses) {
+		waitsLong = x.Losses > suspectAfter || job.kind() == trial.Kind
+	}
+	if waitsLong {
 		return longPatience
 	}
 	return shortPatience
+}
+
+// ranApart reports whether the newest attempt of an execution had a trial of its own. Other suspects may have run beside
+// it if they wait only briefly.
+func (e *entry) ranApart(job *jobState, x *store.Execution, lostTogether int) bool {
+	return x.TrialWidth == 1 && (lostTogether == 1 || !e.waitsOnlyBriefly(job, x))
 }
 
 // isLostAgainSoon reports whether the newest loss of an execution is a repeated one. A handler that runs for weeks meets
@@ -58,11 +80,19 @@ func (e *entry) isLostAgainSoon(x *store.Execution) bool {
 // suspectIfLostOften decides whether the next attempt of an execution is a trial. Its last one was among so many
 // that were lost together.
 func (e *entry) suspectIfLostOften(job *jobState, x *store.Execution, lostTogether int) {
+	isRepeated := e.isLostAgainSoon(x)
+	if e.follows(suspicionGrowsWithLosses) {
+		if !isRepeated {
+			x.LossesInRow = 0
+		}
+		x.LossesInRow++
+		isRepeated = x.LossesInRow >= suspectAfter
+	}
 	switch {
 	case !e.follows(suspectsRunApart):
 	case hasLastChance(job, x):
 		x.TrialWidth = 1
-	case !e.isLostAgainSoon(x):
+	case !isRepeated:
 		x.TrialWidth = 0
 	default:
 		candidates := cmp.Or(x.TrialWidth, uint32(lostTogether))
@@ -70,12 +100,18 @@ func (e *entry) suspectIfLostOften(job *jobState, x *store.Execution, lostTogeth
 	}
 }
 
+// clearSuspicion forgets the losses that make an execution a suspect.
+func clearSuspicion(x *store.Execution) {
+	x.TrialWidth = 0
+	x.LossesInRow = 0
+}
+
 // trialOn returns the trial that a suspect has to respect on a node, nil if there is none.
 func (e *entry) trialOn(node string, job *jobState, x *store.Execution) *store.Trial {
 	trial := e.m.sessions[node].Trial
 	age := e.now - trial.GetAdmittedAt()
 	clockWasSetBack := age < -shortPatience
-	if trial.GetRunning() == 0 || age >= patienceWith(trial, job, x) || clockWasSetBack {
+	if trial.GetRunning() == 0 || age >= e.patienceWith(trial, job, x) || clockWasSetBack {
 		return nil
 	}
 	return trial
@@ -85,14 +121,25 @@ func hasRoomInTrial(trial *store.Trial, x *store.Execution) bool {
 	return trial == nil || (trial.Width == x.TrialWidth && trial.Running < trial.Width)
 }
 
-// turnsAway reports whether an execution is a suspect that has to wait for the trial on a node. One that would miss its
-// retry deadline that way does not wait.
+// turnsAway reports whether an execution is a suspect that has to wait for the trial on a node.
 func (e *entry) turnsAway(node string, job *jobState, x *store.Execution) bool {
 	if !isSuspect(x) {
 		return false
 	}
 	trial := e.trialOn(node, job, x)
-	return !hasRoomInTrial(trial, x) && !isPast(e.retryDeadlineOf(job, x), e.nextTimeToAsk(trial, x)+second)
+	return !hasRoomInTrial(trial, x) && e.canWaitUntil(job, x, e.nextTimeToAsk(trial, x)+second)
+}
+
+// canWaitUntil reports whether neither briefWait nor Retry.MaxElapsed keeps a suspect from waiting until a time.
+func (e *entry) canWaitUntil(job *jobState, x *store.Execution, at int64) bool {
+	sinceLoss := at - store.NewestAttempt(x).GetEnded() // negative after a clock was set back
+	if e.waitsOnlyBriefly(job, x) && max(sinceLoss, -sinceLoss) > briefWait {
+		return false
+	}
+	if limit := job.definition().Retry.GetMaxElapsed(); limit > 0 && sinceLoss > limit && e.follows(deadlineNeedsResult) {
+		return false // it may have no deadline, but the job wants no later attempt
+	}
+	return !isPast(e.retryDeadlineOf(job, x), at)
 }
 
 // nextTimeToAsk returns when a suspect that is turned away now asks again.
@@ -147,6 +194,9 @@ func (e *entry) joinTrial(job *jobState, x *store.Execution) error {
 	trial.Running++
 	trial.AdmittedAt = e.now
 	trial.Kind = job.kind()
+	if e.follows(suspicionGrowsWithLosses) {
+		trial.Job = job.id
+	}
 	return e.putTrial(x.Node, trial)
 }
 

@@ -28,6 +28,9 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 	if strings.ContainsRune(c.Group, 0) { // it separates the parts of keys
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group contains a zero byte"}, nil
 	}
+	if res, err := e.awaitStandby(job, c); res != nil || err != nil {
+		return res, err
+	}
 	if c.Unique && c.Group != "" {
 		if earlier, err := e.findUnfinishedInGroup(job, c.Group); earlier != nil || err != nil {
 			return earlier, err

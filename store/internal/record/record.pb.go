@@ -2698,15 +2698,17 @@ type Execution struct {
 	MayHaveRun         bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                           // it was on standby on a node that ended without a report
 	CancelIfUnstarted  bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"`      // it ends as canceled if its first attempt comes back from its node unstarted
 	OnlySlept          bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                                // it is superseded, and its checkpoint has sleeps, but no finished step
-	AssignedFor        int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                          // when its newest attempt was to start, if the job has max_elapsed
+	AssignedFor        int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                          // when its newest attempt was to start, if the job has max_elapsed. Only at feature level 7
 	TrialWidth         uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                             // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
 	TurnedAwayAt       int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                     // when the trial on a node last had no room for it
 	GroupRateCountedAt int64  `protobuf:"varint,215,opt,name=group_rate_counted_at,json=groupRateCountedAt,proto3" json:"group_rate_counted_at,omitempty"` // start of its newest attempt, if that counts against the rate of its group
 	KeptForGroup       bool   `protobuf:"varint,240,opt,name=kept_for_group,json=keptForGroup,proto3" json:"kept_for_group,omitempty"`                     // it is the last result or a newest success of its group's schedule
 	Dismissed          bool   `protobuf:"varint,89,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                  // its end needs no repair. The query index reads ended records only up to field 90
 	DismissedBy        string `protobuf:"bytes,260,opt,name=dismissed_by,json=dismissedBy,proto3" json:"dismissed_by,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// From feature level 8 on.
+	LossesInRow   int32 `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3383,6 +3385,13 @@ func (x *Execution) GetDismissedBy() string {
 	return ""
 }
 
+func (x *Execution) GetLossesInRow() int32 {
+	if x != nil {
+		return x.LossesInRow
+	}
+	return 0
+}
+
 // Trace is a W3C trace context. From feature level 6 on.
 type Trace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3765,8 +3774,9 @@ type Attempt struct {
 	Stuck         bool                   `protobuf:"varint,10,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	Stack         string                 `protobuf:"bytes,11,opt,name=stack,proto3" json:"stack,omitempty"`
 	Reason        Reason                 `protobuf:"varint,12,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
-	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"` // the end of the sleep that this attempt has begun; 0 = none. From feature level 6 on
-	LostApart     bool                   `protobuf:"varint,14,opt,name=lost_apart,json=lostApart,proto3" json:"lost_apart,omitempty"`    // it was lost in a trial of its own. From feature level 7 on
+	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"`            // the end of the sleep that this attempt has begun; 0 = none. From feature level 6 on
+	LostApart     bool                   `protobuf:"varint,14,opt,name=lost_apart,json=lostApart,proto3" json:"lost_apart,omitempty"`               // it was lost in a trial of its own. From feature level 7 on
+	LostOnStandby bool                   `protobuf:"varint,15,opt,name=lost_on_standby,json=lostOnStandby,proto3" json:"lost_on_standby,omitempty"` // it may not have started. The execution counts it only once a later one starts. From feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3895,6 +3905,13 @@ func (x *Attempt) GetSleepUntil() int64 {
 func (x *Attempt) GetLostApart() bool {
 	if x != nil {
 		return x.LostApart
+	}
+	return false
+}
+
+func (x *Attempt) GetLostOnStandby() bool {
+	if x != nil {
+		return x.LostOnStandby
 	}
 	return false
 }
@@ -4225,8 +4242,9 @@ func (x *Checkpoint) GetFormat() uint32 {
 // Steps is the data of a checkpoint that has format 1. A handler writes back the fields that it does not know.
 type Steps struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`           // oldest first; each name occurs once
-	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"` // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
+	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`                               // oldest first; each name occurs once
+	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"`                     // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
+	OwnFailure    *OwnFailure            `protobuf:"bytes,3,opt,name=own_failure,json=ownFailure,proto3" json:"own_failure,omitempty"` // absent if no step has failed, or if only older releases have saved the steps
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4275,6 +4293,83 @@ func (x *Steps) GetUnhandled() []*Step {
 	return nil
 }
 
+func (x *Steps) GetOwnFailure() *OwnFailure {
+	if x != nil {
+		return x.OwnFailure
+	}
+	return nil
+}
+
+// OwnFailure says where a handler has returned an error that wraps no error of a step. It is empty if the handler has
+// not done that, or has got further since.
+type OwnFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Attempt       int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Steps         int32                  `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`         // how many steps and sleeps that attempt had begun
+	Repeating     bool                   `protobuf:"varint,3,opt,name=repeating,proto3" json:"repeating,omitempty"` // it has failed there again after a redrive, so its failed steps are repeated one by one
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`            // the beginning of the error; "" = unknown
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OwnFailure) Reset() {
+	*x = OwnFailure{}
+	mi := &file_store_record_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwnFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwnFailure) ProtoMessage() {}
+
+func (x *OwnFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
+func (*OwnFailure) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *OwnFailure) GetAttempt() int32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *OwnFailure) GetSteps() int32 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
+func (x *OwnFailure) GetRepeating() bool {
+	if x != nil {
+		return x.Repeating
+	}
+	return false
+}
+
+func (x *OwnFailure) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // Step is a step that a handler has finished, or a sleep that it has begun.
 type Step struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4290,7 +4385,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4397,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4410,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Step) GetName() string {
@@ -4365,7 +4460,7 @@ type StepError struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
 	Fingerprints  []uint64               `protobuf:"fixed64,2,rep,packed,name=fingerprints,proto3" json:"fingerprints,omitempty"` // of the errors that it matches
-	Values        []*ErrorValue          `protobuf:"bytes,3,rep,name=values,proto3" json:"values,omitempty"`                      // the errors in it that JSON can restore
+	Values        []*ErrorValue          `protobuf:"bytes,3,rep,name=values,proto3" json:"values,omitempty"`                      // the errors in it, for errors.As
 	Calls         int32                  `protobuf:"varint,4,opt,name=calls,proto3" json:"calls,omitempty"`                       // how many calls of the step have failed
 	Handled       bool                   `protobuf:"varint,5,opt,name=handled,proto3" json:"handled,omitempty"`                   // the handler has gone on, and has not returned the error
 	Attempt       int32                  `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`                   // that has last changed this record
@@ -4375,7 +4470,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4482,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4495,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StepError) GetText() string {
@@ -4450,14 +4545,15 @@ type ErrorValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	Json          []byte                 `protobuf:"bytes,2,opt,name=json,proto3" json:"json,omitempty"`
-	Inner         []string               `protobuf:"bytes,3,rep,name=inner,proto3" json:"inner,omitempty"` // the texts of its exported fields of type error; "" = nil
+	Inner         []string               `protobuf:"bytes,3,rep,name=inner,proto3" json:"inner,omitempty"`   // the texts of its exported fields of type error; "" = nil
+	Hidden        []byte                 `protobuf:"bytes,4,opt,name=hidden,proto3" json:"hidden,omitempty"` // a JSON object with the fields that json lacks, by their paths
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4469,7 +4565,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4482,7 +4578,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -4506,6 +4602,13 @@ func (x *ErrorValue) GetInner() []string {
 	return nil
 }
 
+func (x *ErrorValue) GetHidden() []byte {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
 // ChangeGroup is the record changed/{group}: the changes of jobs that have neighboring numbers, oldest
 // first. From feature level 4 on.
 type ChangeGroup struct {
@@ -4517,7 +4620,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4632,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4645,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -4563,7 +4666,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4575,7 +4678,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4588,7 +4691,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -4619,7 +4722,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4734,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4747,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -4696,7 +4799,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +4811,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +4824,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -4764,7 +4867,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4776,7 +4879,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4789,7 +4892,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -4832,7 +4935,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4844,7 +4947,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4857,7 +4960,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -4984,7 +5087,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5099,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5112,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -5049,7 +5152,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5061,7 +5164,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5074,7 +5177,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -5131,7 +5234,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5143,7 +5246,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5156,7 +5259,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -5191,7 +5294,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5306,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5319,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -5247,7 +5350,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5259,7 +5362,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5272,7 +5375,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -5313,7 +5416,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5325,7 +5428,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5338,7 +5441,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -5404,7 +5507,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5416,7 +5519,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5429,7 +5532,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -5479,7 +5582,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5491,7 +5594,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5504,7 +5607,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Kind) GetName() string {
@@ -5538,7 +5641,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5550,7 +5653,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5563,7 +5666,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -5591,7 +5694,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5603,7 +5706,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5616,7 +5719,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -5695,7 +5798,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5707,7 +5810,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5720,7 +5823,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -5762,7 +5865,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5774,7 +5877,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5787,7 +5890,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -5820,7 +5923,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5832,7 +5935,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5845,7 +5948,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -5895,7 +5998,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6010,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6023,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -5955,7 +6058,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5967,7 +6070,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5980,7 +6083,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Started) GetLast() int64 {
@@ -6011,7 +6114,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6126,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6139,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -6073,7 +6176,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6085,7 +6188,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6098,7 +6201,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -6143,7 +6246,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6258,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6271,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Parent) GetJob() string {
@@ -6269,7 +6372,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6281,7 +6384,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6294,7 +6397,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Lock) GetExecution() string {
@@ -6340,7 +6443,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6352,7 +6455,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6365,7 +6468,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Held) GetNode() string {
@@ -6416,7 +6519,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6428,7 +6531,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6441,7 +6544,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -6477,7 +6580,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6489,7 +6592,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6502,7 +6605,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -6546,7 +6649,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6558,7 +6661,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6571,7 +6674,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Active) GetNode() string {
@@ -6659,7 +6762,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6671,7 +6774,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6684,7 +6787,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -6788,13 +6891,14 @@ type Trial struct {
 	Kind          uint32                 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`                                     // of the newest
 	BookedUntil   int64                  `protobuf:"varint,6,opt,name=booked_until,json=bookedUntil,proto3" json:"booked_until,omitempty"`    // when the suspect that was turned away last asks again
 	LastDuration  int64                  `protobuf:"varint,7,opt,name=last_duration,json=lastDuration,proto3" json:"last_duration,omitempty"` // of the suspect that has left last
+	Job           string                 `protobuf:"bytes,8,opt,name=job,proto3" json:"job,omitempty"`                                        // of the newest. From feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6806,7 +6910,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6819,7 +6923,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -6871,6 +6975,13 @@ func (x *Trial) GetLastDuration() int64 {
 	return 0
 }
 
+func (x *Trial) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
 // JobLimit is how many attempts of a job a node takes, because it has no memory for more.
 type JobLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6882,7 +6993,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6894,7 +7005,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6907,7 +7018,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -6936,7 +7047,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6948,7 +7059,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6961,7 +7072,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Failing) GetHandler() string {
@@ -7005,7 +7116,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7017,7 +7128,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7030,7 +7141,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -7114,7 +7225,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7126,7 +7237,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7139,7 +7250,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -7167,7 +7278,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7179,7 +7290,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7192,7 +7303,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -7213,7 +7324,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7225,7 +7336,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7238,7 +7349,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -7266,7 +7377,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7278,7 +7389,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7291,7 +7402,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Reference) GetExecution() string {
@@ -7325,7 +7436,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7337,7 +7448,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7350,7 +7461,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Backup) GetLogId() string {
@@ -7421,7 +7532,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7433,7 +7544,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7446,7 +7557,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -7477,7 +7588,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7489,7 +7600,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7502,7 +7613,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -7545,7 +7656,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7557,7 +7668,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7570,7 +7681,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -7606,7 +7717,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7618,7 +7729,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7631,7 +7742,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -7713,7 +7824,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7725,7 +7836,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7738,7 +7849,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -7760,7 +7871,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7772,7 +7883,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7785,7 +7896,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8091,7 +8202,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xc0\x18\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xe5\x18\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8206,7 +8317,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x15group_rate_counted_at\x18\xd7\x01 \x01(\x03R\x12groupRateCountedAt\x12%\n" +
 	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\x12\x1c\n" +
 	"\tdismissed\x18Y \x01(\bR\tdismissed\x12\"\n" +
-	"\fdismissed_by\x18\x84\x02 \x01(\tR\vdismissedBy\"5\n" +
+	"\fdismissed_by\x18\x84\x02 \x01(\tR\vdismissedBy\x12#\n" +
+	"\rlosses_in_row\x18\x8e\x02 \x01(\x05R\vlossesInRow\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -8243,7 +8355,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"from_group\x18\x05 \x01(\tR\tfromGroup\x12\x1b\n" +
 	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\x12\x18\n" +
-	"\arecalls\x18\a \x01(\bR\arecalls\"\x9c\x03\n" +
+	"\arecalls\x18\a \x01(\bR\arecalls\"\xc4\x03\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -8262,7 +8374,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\vsleep_until\x18\r \x01(\x03R\n" +
 	"sleepUntil\x12\x1d\n" +
 	"\n" +
-	"lost_apart\x18\x0e \x01(\bR\tlostApart\"\x1d\n" +
+	"lost_apart\x18\x0e \x01(\bR\tlostApart\x12&\n" +
+	"\x0flost_on_standby\x18\x0f \x01(\bR\rlostOnStandby\"\x1d\n" +
 	"\aPayload\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"D\n" +
 	"\bProgress\x12\x12\n" +
@@ -8286,10 +8399,18 @@ const file_store_record_proto_rawDesc = "" +
 	"\aattempt\x18\x04 \x01(\x05R\aattempt\x12\x14\n" +
 	"\x05token\x18\x05 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06number\x18\x06 \x01(\x04R\x06number\x12\x16\n" +
-	"\x06format\x18\a \x01(\rR\x06format\"i\n" +
+	"\x06format\x18\a \x01(\rR\x06format\"\xa8\x01\n" +
 	"\x05Steps\x12*\n" +
 	"\x04list\x18\x01 \x03(\v2\x16.chronos.store.v1.StepR\x04list\x124\n" +
-	"\tunhandled\x18\x02 \x03(\v2\x16.chronos.store.v1.StepR\tunhandled\"\x9f\x01\n" +
+	"\tunhandled\x18\x02 \x03(\v2\x16.chronos.store.v1.StepR\tunhandled\x12=\n" +
+	"\vown_failure\x18\x03 \x01(\v2\x1c.chronos.store.v1.OwnFailureR\n" +
+	"ownFailure\"n\n" +
+	"\n" +
+	"OwnFailure\x12\x18\n" +
+	"\aattempt\x18\x01 \x01(\x05R\aattempt\x12\x14\n" +
+	"\x05steps\x18\x02 \x01(\x05R\x05steps\x12\x1c\n" +
+	"\trepeating\x18\x03 \x01(\bR\trepeating\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"\x9f\x01\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x16\n" +
@@ -8303,12 +8424,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06values\x18\x03 \x03(\v2\x1c.chronos.store.v1.ErrorValueR\x06values\x12\x14\n" +
 	"\x05calls\x18\x04 \x01(\x05R\x05calls\x12\x18\n" +
 	"\ahandled\x18\x05 \x01(\bR\ahandled\x12\x18\n" +
-	"\aattempt\x18\x06 \x01(\x05R\aattempt\"J\n" +
+	"\aattempt\x18\x06 \x01(\x05R\aattempt\"b\n" +
 	"\n" +
 	"ErrorValue\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x12\n" +
 	"\x04json\x18\x02 \x01(\fR\x04json\x12\x14\n" +
-	"\x05inner\x18\x03 \x03(\tR\x05inner\"G\n" +
+	"\x05inner\x18\x03 \x03(\tR\x05inner\x12\x16\n" +
+	"\x06hidden\x18\x04 \x01(\fR\x06hidden\"G\n" +
 	"\vChangeGroup\x128\n" +
 	"\achanges\x18\x01 \x03(\v2\x1e.chronos.store.v1.ListedChangeR\achanges\"8\n" +
 	"\fListedChange\x12\x16\n" +
@@ -8493,7 +8615,7 @@ const file_store_record_proto_rawDesc = "" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
 	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
-	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xd5\x01\n" +
+	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xe7\x01\n" +
 	"\x05Trial\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
@@ -8503,7 +8625,8 @@ const file_store_record_proto_rawDesc = "" +
 	"admittedAt\x12\x12\n" +
 	"\x04kind\x18\x05 \x01(\rR\x04kind\x12!\n" +
 	"\fbooked_until\x18\x06 \x01(\x03R\vbookedUntil\x12#\n" +
-	"\rlast_duration\x18\a \x01(\x03R\flastDuration\"8\n" +
+	"\rlast_duration\x18\a \x01(\x03R\flastDuration\x12\x10\n" +
+	"\x03job\x18\b \x01(\tR\x03job\"8\n" +
 	"\bJobLimit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\battempts\x18\x02 \x01(\x03R\battempts\"Z\n" +
@@ -8702,7 +8825,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -8739,54 +8862,55 @@ var file_store_record_proto_goTypes = []any{
 	(*AttemptLog)(nil),    // 32: chronos.store.v1.AttemptLog
 	(*Checkpoint)(nil),    // 33: chronos.store.v1.Checkpoint
 	(*Steps)(nil),         // 34: chronos.store.v1.Steps
-	(*Step)(nil),          // 35: chronos.store.v1.Step
-	(*StepError)(nil),     // 36: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 37: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 38: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 39: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 40: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 41: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 42: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 43: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 44: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 45: chronos.store.v1.Pruned
-	(*Events)(nil),        // 46: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 47: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 48: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 49: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 50: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 51: chronos.store.v1.Kind
-	(*Counts)(nil),        // 52: chronos.store.v1.Counts
-	(*Activity)(nil),      // 53: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 54: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 55: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 56: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 57: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 58: chronos.store.v1.Started
-	(*Follower)(nil),      // 59: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 60: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 61: chronos.store.v1.Parent
-	(*Lock)(nil),          // 62: chronos.store.v1.Lock
-	(*Held)(nil),          // 63: chronos.store.v1.Held
-	(*Sweep)(nil),         // 64: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 65: chronos.store.v1.Replacement
-	(*Active)(nil),        // 66: chronos.store.v1.Active
-	(*Session)(nil),       // 67: chronos.store.v1.Session
-	(*Trial)(nil),         // 68: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 69: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 70: chronos.store.v1.Failing
-	(*Applied)(nil),       // 71: chronos.store.v1.Applied
-	(*Format)(nil),        // 72: chronos.store.v1.Format
-	(*Answers)(nil),       // 73: chronos.store.v1.Answers
-	(*Answer)(nil),        // 74: chronos.store.v1.Answer
-	(*Reference)(nil),     // 75: chronos.store.v1.Reference
-	(*Backup)(nil),        // 76: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 77: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 78: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 79: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 80: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 81: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 82: chronos.store.v1.Loading
+	(*OwnFailure)(nil),    // 35: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 36: chronos.store.v1.Step
+	(*StepError)(nil),     // 37: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 38: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 39: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 40: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 41: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 42: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 43: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 44: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 45: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 46: chronos.store.v1.Pruned
+	(*Events)(nil),        // 47: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 48: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 49: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 50: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 51: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 52: chronos.store.v1.Kind
+	(*Counts)(nil),        // 53: chronos.store.v1.Counts
+	(*Activity)(nil),      // 54: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 55: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 56: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 57: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 58: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 59: chronos.store.v1.Started
+	(*Follower)(nil),      // 60: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 61: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 62: chronos.store.v1.Parent
+	(*Lock)(nil),          // 63: chronos.store.v1.Lock
+	(*Held)(nil),          // 64: chronos.store.v1.Held
+	(*Sweep)(nil),         // 65: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 66: chronos.store.v1.Replacement
+	(*Active)(nil),        // 67: chronos.store.v1.Active
+	(*Session)(nil),       // 68: chronos.store.v1.Session
+	(*Trial)(nil),         // 69: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 70: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 71: chronos.store.v1.Failing
+	(*Applied)(nil),       // 72: chronos.store.v1.Applied
+	(*Format)(nil),        // 73: chronos.store.v1.Format
+	(*Answers)(nil),       // 74: chronos.store.v1.Answers
+	(*Answer)(nil),        // 75: chronos.store.v1.Answer
+	(*Reference)(nil),     // 76: chronos.store.v1.Reference
+	(*Backup)(nil),        // 77: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 78: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 79: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 80: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 81: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 82: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 83: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -8805,7 +8929,7 @@ var file_store_record_proto_depIdxs = []int32{
 	11, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
 	11, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	45, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	46, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
 	19, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
 	21, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
 	21, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
@@ -8821,39 +8945,40 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 29: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
 	5,  // 30: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
 	32, // 31: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	35, // 32: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	35, // 33: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	36, // 34: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	37, // 35: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	39, // 36: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	9,  // 37: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	8,  // 38: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	51, // 39: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	54, // 40: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	54, // 41: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	57, // 42: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	58, // 43: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	12, // 44: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	61, // 45: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	13, // 46: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 47: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 48: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	65, // 49: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 50: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	10, // 51: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	13, // 52: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	70, // 53: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	69, // 54: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	68, // 55: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	74, // 56: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	77, // 57: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	80, // 58: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	77, // 59: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	36, // 32: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	36, // 33: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	35, // 34: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	37, // 35: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	38, // 36: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	40, // 37: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	9,  // 38: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	8,  // 39: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	52, // 40: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	55, // 41: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	55, // 42: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	58, // 43: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	59, // 44: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	12, // 45: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	62, // 46: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	13, // 47: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 48: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 49: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	66, // 50: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 51: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	10, // 52: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	13, // 53: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	71, // 54: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	70, // 55: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	69, // 56: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	75, // 57: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	78, // 58: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	81, // 59: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	78, // 60: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	61, // [61:61] is the sub-list for method output_type
+	61, // [61:61] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -8867,7 +8992,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   72,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
