@@ -35,8 +35,8 @@ func TestItemThatKillsItsProcessSparesItsNeighbors(t *testing.T) {
 		"long handlers":    {chronos.Job{Parallel: 20, Retry: limited}, 1, 9, 10 * time.Minute, 90 * time.Minute, 3},
 		"a backlog":        {chronos.Job{Parallel: 10, Retry: limited, Concurrency: key}, 1, 100, 10 * time.Second, 10 * time.Minute, 2},
 		"without Parallel": {chronos.Job{Overlap: chronos.OverlapAllowAll, Retry: limited, Concurrency: key}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
-		"a crowd":          {chronos.Job{Parallel: 200, Retry: limited}, 1, 200, 3 * time.Second, 4 * time.Minute, 3},
-		"three nodes":      {chronos.Job{Parallel: 20, Retry: limited}, 3, 20, 20 * time.Second, 5 * time.Minute, 2},
+		"a crowd":          {chronos.Job{Parallel: 200, Retry: limited}, 1, testlong.Size(70, 200), 3 * time.Second, 4 * time.Minute, 3},
+		"three nodes":      {chronos.Job{Parallel: 20, Retry: limited}, 3, testlong.Size(9, 20), 20 * time.Second, testlong.Size(3*time.Minute, 5*time.Minute), 2},
 	} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, c.run) })
 	}
