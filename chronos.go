@@ -75,7 +75,7 @@ type Options struct {
 	// higher value does not make a cluster prefer this node; see [Placement]. Default 10,000.
 	Concurrency int
 	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps. An
-	// attempt counts with twice its data plus 8 KiB, and not at all with up to 512 bytes. One job gets at most two
+	// attempt counts with twice its data, and not at all with up to 512 bytes. One job gets at most two
 	// thirds, and further attempts wait (docs/limits.md). Default 32 MiB.
 	//
 	// One handler or webhook host gets at most three quarters, and each handler can always run one attempt. Waiting

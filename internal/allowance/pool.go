@@ -13,8 +13,6 @@ import (
 const (
 	// Small is the size up to which the data of an attempt is free. The node's capacity limits such attempts.
 	Small = 512
-	// attemptBytes is about what a running attempt needs beside its data, most of it for its goroutine.
-	attemptBytes = 8 << 10
 
 	// A job and a kind may use so many times the memory that is free.
 	jobFactor  = 2
@@ -24,11 +22,12 @@ const (
 )
 
 // costOf returns the memory of an attempt with so much data, which its handler is expected to decode into a copy.
+// Its goroutine does not count, because the node's capacity limits those.
 func costOf(size int) int {
 	if size <= Small {
 		return 0
 	}
-	return 2*size + attemptBytes
+	return 2 * size
 }
 
 // Pool is the memory that the attempts of a node share. It and its claims are safe for concurrent use.

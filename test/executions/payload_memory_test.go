@@ -18,7 +18,7 @@ import (
 )
 
 // With littleMemory, a job runs largeAtOnce attempts with largePayload.
-const littleMemory, largeAtOnce, largeItems = 130_000, 4, 20
+const littleMemory, largeAtOnce, largeItems = 86_000, 4, 20
 
 var largePayload = bytes.Repeat([]byte("x"), 8_000)
 
@@ -105,6 +105,19 @@ func TestLargeDataWaitsForMemory(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestThousandsOfSmallPayloadsRunAtOnce(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(5 * time.Second))
+		r.MustPut(chronos.Job{Overlap: chronos.OverlapAllowAll})
+		r.Start()
+		_, err := r.TriggerAll(r.Ctx, "job", slices.Repeat([]chronos.TriggerRequest{{Payload: make([]byte, 1<<10)}}, 4_000))
+		r.Must(err)
+		time.Sleep(3 * time.Second)
+		wantRunning(r, 4_000)
+	})
 }
 
 func TestLargeWebhooksWaitForMemory(t *testing.T) {
