@@ -72,6 +72,49 @@ func ExampleStep() {
 	// succeeded
 }
 
+// A declined card is the step's result and not its error, so no redrive charges the card after the wallet has paid.
+func ExampleStep_fallback() {
+	errDeclined := errors.New("declined")
+	chargeCard := func(_ context.Context, order string) error {
+		fmt.Println("the card is declined for", order)
+		return errDeclined
+	}
+	chargeWallet := func(_ context.Context, order string) error {
+		fmt.Println("the wallet pays for", order)
+		return nil
+	}
+	var fulfill *chronos.TypedJob[string]
+	s, stop := runInMemory(func(s *chronos.Scheduler) {
+		fulfill = chronos.Define(s, chronos.Job{ID: "fulfill"}, func(ctx context.Context, _ chronos.Execution, order string) error {
+			paid, err := chronos.Step(ctx, "card", func(ctx context.Context) (bool, error) {
+				err := chargeCard(ctx, order)
+				if errors.Is(err, errDeclined) {
+					return false, nil // stored, so no retry or redrive asks the bank again
+				}
+				return err == nil, err
+			})
+			if err == nil && !paid {
+				_, err = chronos.Step(ctx, "wallet", func(ctx context.Context) (bool, error) { return true, chargeWallet(ctx, order) })
+			}
+			if err != nil {
+				return err
+			}
+			return errors.New("the warehouse is closed")
+		})
+	})
+	defer stop()
+	ctx := context.Background()
+	x, err := fulfill.Trigger(ctx, "order-7", chronos.TriggerRequest{})
+	fmt.Println(awaitEnd(s, x, err).Error)
+	x, err = s.Redrive(ctx, x.ID)
+	fmt.Println(awaitEnd(s, x, err).Error)
+	// Output:
+	// the card is declined for order-7
+	// the wallet pays for order-7
+	// the warehouse is closed
+	// the warehouse is closed
+}
+
 // The handler is called again after the sleep, so code outside of steps runs twice.
 func ExampleSleep() {
 	var remind *chronos.TypedJob[string]

@@ -12,7 +12,7 @@ import (
 
 // The Permanent error of a step is saved before the handler sees it, so that later attempts take the same path.
 // It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (endWith).
-// A redrive forgets the unhandled errors.
+// A redrive forgets the unhandled errors, and keeps the others; step_redrive.go says for how long.
 
 // stepError is the Permanent error of a step, as the handler gets it.
 type stepError struct {
@@ -46,11 +46,19 @@ func (e *stepError) Is(target error) bool {
 	return matches
 }
 
-// As answers from the stored error in later attempts.
+// As answers from the stored error in later attempts. In the first one, it notes all fields of a match for the next
+// save, because the handler may choose its path by them.
 func (e *stepError) As(target any) bool {
+	matches := errors.As(e.original, target)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.original == nil && storederr.As(e.step.Error, target)
+	if e.original == nil {
+		return storederr.As(e.step.Error, target)
+	}
+	if matches {
+		storederr.AddValue(e.step.Error, target)
+	}
+	return matches
 }
 
 // isStepResult reports whether the error of a step is stored. It is not if the end of the attempt has caused it, or
@@ -121,6 +129,7 @@ func (c *handlerCall) endWith(err error) {
 		isCause = func(e *stepError) bool { return errors.Is(err, e) }
 	}
 	_ = c.setHandled(false, isCause)
+	c.saveOwnFailure(err)
 }
 
 // hadNoFallback reports whether a step and all that were begun after it have failed for good. Any other step may have done
@@ -135,7 +144,12 @@ func (s *stepState) hadNoFallback(e *stepError) bool {
 func (c *handlerCall) setHandled(handled bool, applies func(*stepError) bool) error {
 	s := &c.steps
 	s.mu.Lock()
-	changing := slices.DeleteFunc(slices.Clone(s.failed), func(e *stepError) bool { return e.step.Error.Handled == handled })
+	var changing []*stepError
+	for _, e := range s.failed {
+		if e.step.Error.Handled != handled {
+			changing = append(changing, e)
+		}
+	}
 	s.mu.Unlock()
 	// applies may take the lock.
 	changing = slices.DeleteFunc(changing, func(e *stepError) bool { return !applies(e) })

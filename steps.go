@@ -38,20 +38,19 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // writes all earlier steps again. The result is stored as JSON, and even the first call returns the decoded
 // copy. Use struct{} for a step without a result.
 //
-// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. A Permanent
-// error is stored like a result, so a handler that goes on takes the same path in later attempts. They get up to 4 KiB
-// of its text. errors.Is recognizes its sentinels by their type and text, and errors.As finds the types that JSON can
-// restore. Other errors are not stored.
+// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. If the handler
+// has a plan for an outcome, such as a declined card, return that outcome as the step's result and not as its error.
+// Every later attempt then gets the same value, and only RedriveOptions.StartOver repeats the step.
 //
-// So keep the type and text of such sentinels while executions are unfinished. The exported fields of a stored error
-// are saved as JSON, so tag secrets with `json:"-"`. If the steps need the room, Chronos keeps only 200 bytes of the
-// text.
+// A Permanent error is stored, too, so a handler that goes on takes the same path in later attempts. They get up to 4 KiB
+// of its text, or 200 bytes if the steps need the room. errors.Is recognizes its sentinels by their type and text, so keep
+// both while executions are unfinished. errors.As finds its concrete types, but no interfaces. Their fields are saved as
+// JSON, except for unexported pointers and maps, so tag secrets with `json:"-"`. Other errors are not stored.
 //
-// Redrive repeats a failed step if the handler has returned its error, also wrapped with %w or joined, or has begun no
-// other step or sleep after it. After an error that wraps none of these, such as "2 failed", it repeats the steps that
-// have failed for good in a row at the end. It keeps earlier errors, because a later step may have done the work. If it
-// keeps an error that you want to repeat, let the handler return that error, and redrive twice.
-// RedriveOptions.StartOver repeats all steps.
+// Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those that
+// have failed at the very end. It keeps the other errors at first, because a later step may have done the work. But if
+// no step fails anew, and the handler returns the same error of its own at the same place, such as "2 failed", further
+// attempts repeat those steps, too: one by one from the last, until the handler succeeds or reports something else.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -124,6 +123,7 @@ func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(co
 	case c.isStepResult(ctx, err):
 		return none, c.failStep(name, err)
 	}
+	c.steps.noteUnstored(name, err)
 	return none, err
 }
 
@@ -266,6 +266,7 @@ type stepState struct {
 	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
 	byName       map[string]*stepCall // the saved steps, and those that run
 	failed       []*stepError         // the stored errors that the handler has got
+	begun        map[string]error     // the steps and sleeps of this attempt, with their errors that are not stored
 	inVain       []bool               // for each step and sleep that the attempt has begun, whether it has failed for good
 	checkpointed bool                 // the attempt has called Checkpoint
 	stop         error                // why the attempt runs no further step, and does not succeed
@@ -333,6 +334,7 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeR
 	call.called = true
 	call.index = len(s.inVain)
 	s.inVain = append(s.inVain, false)
+	s.noteBegun(name)
 	if failed := call.saved.GetError(); failed != nil && call.failures >= failed.Calls {
 		return nil, nil // the stored error answers only as many calls as have failed
 	}
@@ -347,6 +349,7 @@ func (s *stepState) loadOnce(last *store.Checkpoint, attemptsBeforeRedrive int32
 	if s.saved, err = store.StepsToContinue(last, attemptsBeforeRedrive); err != nil {
 		return errs.Translate(err)
 	}
+	s.begun = map[string]error{}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))
 	for _, step := range s.saved.List {
 		s.byName[step.Name] = &stepCall{saved: step}

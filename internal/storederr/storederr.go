@@ -5,7 +5,6 @@ package storederr
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -13,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 
 	"google.golang.org/protobuf/proto"
 
@@ -46,14 +46,39 @@ func Record(err error) (rec *store.StepError) {
 	for _, cause := range slices.Backward(causes) { // sentinels are leaves, and the room is limited
 		AddMatch(rec, cause)
 	}
-	room := maxValues
 	for _, cause := range causes {
-		if v, ok := encode(cause); ok && proto.Size(v) <= room {
-			room -= proto.Size(v)
-			rec.Values = append(rec.Values, v)
-		}
+		// An unexported string may be a secret, unless the text shows it.
+		addValue(rec, encode(cause, func(text string) bool { return strings.Contains(rec.Text, text) }))
 	}
 	return rec
+}
+
+// AddValue makes As restore the error that errors.As has put into target, also with the unexported fields that the text
+// does not show.
+func AddValue(rec *store.StepError, target any) {
+	defer func() { _ = recover() }() // as in Record
+	found := reflect.ValueOf(target).Elem()
+	if found.Kind() == reflect.Interface { // As cannot create a type that its caller does not name
+		return
+	}
+	v := encode(found.Interface().(error), func(string) bool { return true })
+	others := &store.StepError{Values: slices.DeleteFunc(slices.Clone(rec.Values), func(old *store.ErrorValue) bool { return old.Type == v.GetType() })}
+	if addValue(others, v) {
+		rec.Values = others.Values
+	}
+}
+
+// addValue adds a value if there is room for it, and reports whether it did. v may be nil.
+func addValue(rec *store.StepError, v *store.ErrorValue) bool {
+	size := proto.Size(v)
+	for _, other := range rec.Values {
+		size += proto.Size(other)
+	}
+	if v == nil || size > maxValues {
+		return false
+	}
+	rec.Values = append(rec.Values, v)
+	return true
 }
 
 // AddMatch makes Is report true for a sentinel.
@@ -74,11 +99,24 @@ func Is(rec *store.StepError, target error) bool {
 	return slices.Contains(rec.Fingerprints, fingerprint(target))
 }
 
-// As does for a stored error what errors.As does, for the concrete types that JSON can restore.
+// As does for a stored error what errors.As does, for concrete types.
 func As(rec *store.StepError, target any) bool {
 	wanted := reflect.TypeOf(target).Elem().String()
 	return slices.ContainsFunc(rec.Values, func(v *store.ErrorValue) bool {
 		return v.Type == wanted && decode(v, target)
+	})
+}
+
+// Beginning returns as much of an error's text as SaysNothingNew needs.
+func Beginning(err error) string { return cut(fmt.Sprint(err), shortText) }
+
+// SaysNothingNew reports whether an earlier text contains all words of a later one, except for words with digits. So
+// "1 payment failed: ann" is the same complaint as "2 payments failed: ann, bob", and "the database is down" is not.
+func SaysNothingNew(later, earlier string) bool {
+	later = cut(later, shortText/2) // if a list has become shorter, its end has moved forward
+	words := strings.FieldsFunc(later, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	return !slices.ContainsFunc(words, func(word string) bool {
+		return !strings.ContainsFunc(word, unicode.IsDigit) && !strings.Contains(earlier, word)
 	})
 }
 
@@ -102,57 +140,6 @@ func fingerprint(err error) uint64 {
 	h := fnv.New64a()
 	_, _ = fmt.Fprintf(h, "%T %v", err, err)
 	return h.Sum64()
-}
-
-// encode returns the stored form of one error, and reports whether that restores an error with the same fingerprint.
-func encode(original error) (*store.ErrorValue, bool) {
-	data, err := json.Marshal(original)
-	v := &store.ErrorValue{Type: reflect.TypeOf(original).String(), Json: data}
-	for _, field := range errorFields(original) {
-		text := ""
-		if !field.IsNil() {
-			text = cut(fmt.Sprint(field), maxText)
-		}
-		v.Inner = append(v.Inner, text)
-	}
-	restored := reflect.New(reflect.TypeOf(original))
-	if err != nil || !decode(v, restored.Interface()) {
-		return nil, false
-	}
-	return v, fingerprint(restored.Elem().Interface().(error)) == fingerprint(original)
-}
-
-// decode restores an error in what target points to. JSON skips the fields of type error, which get only their texts.
-func decode(v *store.ErrorValue, target any) bool {
-	var skipped *json.UnmarshalTypeError
-	if err := json.Unmarshal(v.Json, target); err != nil && (!errors.As(err, &skipped) || skipped.Type != errorType) {
-		return false
-	}
-	for i, field := range errorFields(target) {
-		if i < len(v.Inner) && v.Inner[i] != "" {
-			field.Set(reflect.ValueOf(errors.New(v.Inner[i])))
-		}
-	}
-	return true
-}
-
-var errorType = reflect.TypeFor[error]()
-
-// errorFields lists the exported fields of type error in a struct, also behind pointers.
-func errorFields(of any) (fields []reflect.Value) {
-	v := reflect.ValueOf(of)
-	for v.Kind() == reflect.Pointer {
-		v = v.Elem()
-	}
-	if v.Kind() != reflect.Struct {
-		return nil
-	}
-	for i := range v.NumField() {
-		if f := v.Type().Field(i); f.IsExported() && f.Type == errorType {
-			fields = append(fields, v.Field(i))
-		}
-	}
-	return fields
 }
 
 // cut returns at most size bytes of a text, as valid UTF-8.

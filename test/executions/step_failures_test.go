@@ -65,7 +65,7 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			_ = e.decline(ctx, "wallet")
 			return errors.New("2 failed")
 		}},
-		{"an own error after the fallback", "card wallet |", func(ctx context.Context, e *effects) error {
+		{"the same own error after the fallback", "card wallet | card", func(ctx context.Context, e *effects) error {
 			_ = e.decline(ctx, "card")
 			_ = e.run(ctx, "wallet")
 			return rig.ErrBoom
@@ -207,7 +207,7 @@ func TestRedriveOnceTheHandlerReturnsTheError(t *testing.T) {
 			r.Must(err)
 		}
 		awaitEnd(r, id, chronos.StatusFailed)
-		all.want(r, "card notify | | card")
+		all.want(r, "card notify | card | card")
 	})
 }
 
@@ -274,5 +274,25 @@ func TestStoredErrorOfAnOwnType(t *testing.T) {
 		})
 		awaitEnd(r, id, chronos.StatusSucceeded)
 		all.want(r, "card")
+	})
+}
+
+type refusedError struct{ reason, advice string }
+
+func (e *refusedError) Error() string { return "refused: " + e.reason }
+
+func TestStoredErrorWithUnexportedFields(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var all effects
+		id := startOne(r, chronos.Job{}, func(ctx context.Context, _ chronos.Execution) error {
+			err := all.fail(ctx, "card", chronos.Permanent(&refusedError{"no funds", "wallet"}))
+			var refused *refusedError
+			if !errors.As(err, &refused) {
+				return err
+			}
+			return errors.Join(all.run(ctx, refused.advice), chronos.Sleep(ctx, "nap", time.Second), all.run(ctx, "ship"))
+		})
+		awaitEnd(r, id, chronos.StatusSucceeded)
+		all.want(r, "card wallet ship")
 	})
 }
