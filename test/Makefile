@@ -162,15 +162,22 @@ guest: # the shop with payloads of 1 to 200 KB, in 256 MiB on a volume of 1 GiB,
 
 ## Upgrades
 
-PREVIOUS ?= 8b4f568
+PREVIOUS ?= 6e796a7
+STORIES  ?= 500
 
-.PHONY: upgrade upgrade-ci upgrade-crowd enqueue
+UPGRADE = CHRONOS_TEST_SEED=$(SEED) $(GO) test ./upgrade -tags campaign -count=1 -timeout 2h -v -previous $(PREVIOUS)
+
+.PHONY: compare compare-control upgrade upgrade-ci upgrade-crowd enqueue
+compare: # work that succeeds with the commit PREVIOUS does as well with this tree, in STORIES stories from SEED on
+	$(UPGRADE) -run 'TestStories$$' -stories $(STORIES)
+compare-control: # the stories find the known faults of an earlier commit
+	$(UPGRADE) -run TestStoriesControl -stories $(STORIES)
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
-	$(GO) test ./upgrade -tags campaign -count=1 -timeout 20m -v -previous $(PREVIOUS)
-upgrade-ci: # without the restores, crashes and migrations of "upgrade"
-	$(GO) test ./upgrade -tags campaign -count=1 -timeout 20m -v -previous $(PREVIOUS) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStepsThroughRollouts'
+	$(UPGRADE)
+upgrade-ci: # without the restores, crashes and migrations of "upgrade"; and a short "compare", which shares its build
+	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 60
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
-	$(GO) test ./upgrade -tags campaign -count=1 -timeout 1h -v -previous $(PREVIOUS) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
+	$(UPGRADE) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
 	$(GO) test -C client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
 

@@ -19,12 +19,12 @@ jobs:
       fail-fast: false
       matrix:
         sections: # all those of .ci/nightly
-          - verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
+          - lint verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
           - wine
           - oldest-go tests
           - long race
           - crash powercut disks stops memory soak
-          - cluster failover load upgrade
+          - cluster failover load upgrade compare
           - rollouts
           - backups
           - week
