@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/otel
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231223223-9675a2c405ac
+	github.com/chronos-go/chronos v0.0.0-20270101031824-9d9b2be784dd
 	go.opentelemetry.io/otel v1.41.0
 	go.opentelemetry.io/otel/metric v1.41.0
 	go.opentelemetry.io/otel/sdk v1.41.0

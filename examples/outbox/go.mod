@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/examples/outbox
 go 1.26.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231223223-9675a2c405ac
+	github.com/chronos-go/chronos v0.0.0-20270101031824-9d9b2be784dd
 	github.com/google/uuid v1.6.0
 	github.com/jackc/pgx/v5 v5.11.0
 	modernc.org/sqlite v1.64.0
