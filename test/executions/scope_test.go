@@ -24,7 +24,6 @@ import (
 // A call obeys a field if its answer differs.
 func TestWhichCallObeysWhichField(t *testing.T) {
 	t.Parallel()
-	rig.PassesDays(t)
 	const bulk = " CancelAll CancelGroup DismissAll RedriveAll RetryNow"
 	yes := true
 	noJob := func(string) (bool, error) { return false, nil }
