@@ -57,7 +57,7 @@ func callWithin(ctx context.Context, limit time.Duration, stalled error, fn func
 	case <-ctx.Done():
 	}
 	select {
-	case <-done: //nolint:errcheck // the cause of the cancellation is the error to report
+	case <-done: //nolint:errcheck,nolintlint // the cause of the cancellation is the error to report; only newer linters object
 	case <-time.After(cleanUpLimit):
 	}
 	return storeError{context.Cause(ctx)}

@@ -1,7 +1,5 @@
 //go:build campaign
 
-// Package shutdown_test stops real processes with SIGTERM, as docker, Kubernetes and
-// systemd do, and looks at what is in their directories afterwards.
 package shutdown_test
 
 import (

@@ -1,0 +1,3 @@
+// Package shutdown stops real processes with SIGTERM, as docker, Kubernetes and
+// systemd do, and looks at what is in their directories afterwards.
+package shutdown
