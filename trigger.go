@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/tracing"
@@ -313,7 +314,7 @@ const (
 // index.
 //
 // After an error, the result has exactly the executions that were stored, so requests[len(result):] are
-// left. An execution without an ID stands for a request that was not stored although a later one was.
+// left. An execution without an ID stands for a request that was refused although a later one was stored.
 // If the error matches ErrUncertain, up to 400 of those left may be stored, too: give each a Key, and
 // repeating them is safe.
 func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []TriggerRequest) ([]Execution, error) {
@@ -386,6 +387,7 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
 func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, needs commit.Need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
 	outcomes := make([]commit.Outcome, len(part))
+	answered := make([]bool, len(part))
 	stored := 0
 	err := c.CommitEach(ctx, commit.Changes{
 		Count: len(part),
@@ -395,6 +397,7 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 			return s.triggerCommand(c, job, part[i], now(), trace)
 		},
 		Done: func(i int, o commit.Outcome) error {
+			answered[i] = true
 			if o.Err == nil {
 				outcomes[i] = o
 				stored = max(stored, i+1)
@@ -402,6 +405,9 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 			return o.Err
 		},
 	})
+	if waiting := slices.Index(answered[:stored], false); waiting >= 0 { // for a node, so the caller has to repeat it
+		return outcomes[:waiting], errs.Uncertain(err)
+	}
 	return outcomes[:stored], err
 }
 

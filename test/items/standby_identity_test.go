@@ -2,6 +2,7 @@ package items
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -103,5 +104,24 @@ func TestReplaceDoesNotWaitForADeadNode(t *testing.T) {
 		if took := time.Since(began); err != nil || took > 2*time.Second || x.ID == q.ids[blocker+1] { // the old item may have run
 			t.Errorf("the call has returned %s after %v: %v", x.ID, took, err)
 		}
+	})
+}
+
+func TestInterruptedTriggerAllLeavesAWaitingReplacementToItsCaller(t *testing.T) {
+	withBusyQueue(t, chronos.Job{Parallel: 1}, func(t *testing.T, q *busyQueue) {
+		leader := q.Leader()
+		node := q.Follower()
+		q.blockOn(node, 40, time.Second)
+		q.Net.Isolate("addr-" + node)
+		time.AfterFunc(5*short, func() { q.Net.Isolate("addr-" + leader) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		requests := []chronos.TriggerRequest{{Group: "first"}, {Group: strconv.Itoa(blocker + 1), Replace: true}, {Group: "last"}}
+		if stored, err := q.Nodes[leader].TriggerAll(ctx, "job", requests); len(stored) != 1 || !errors.Is(err, chronos.ErrUncertain) {
+			t.Errorf("%d requests count as stored: %v", len(stored), err)
+		}
+		q.Net.Join("addr-" + node)
+		q.Net.Join("addr-" + leader)
+		time.Sleep(10 * time.Second)
 	})
 }
