@@ -301,7 +301,7 @@ type Retry struct {
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first failed one began; default: no limit
+	MaxElapsed  time.Duration // no attempt later than this after the first failed or postponed one began; default: no limit
 	NoJitter    bool          // wait the whole delay
 	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were
 	// lost. An attempt is lost if its process died, froze or lost contact before it could

@@ -52,7 +52,7 @@ func (c *handlerCall) endingWith(err error) (end ending) {
 		return ending{}
 	}
 	unstored = slices.DeleteFunc(unstored, func(one error) bool { return one == nil })
-	end.text = storederr.Beginning(err)
+	end.text = storederr.Beginning(err.Error())
 	end.mayRecover = len(unstored) > 0
 	end.isOwn = !errors.As(err, new(*stepError)) && !slices.ContainsFunc(unstored, func(one error) bool { return errors.Is(err, one) })
 	return end
@@ -86,7 +86,7 @@ func (end ending) causesOf(err error, attemptsBeforeRedrive int32) []*stepError 
 
 // hasEarlierError reports whether the handler has returned an error of its own that says no more than its earlier one.
 func (end ending) hasEarlierError() bool {
-	return end.isOwn && (end.earlier.GetText() == "" || storederr.SaysNothingNew(end.text, end.earlier.Text))
+	return end.isOwn && storederr.SaysNothingNew(end.text, end.earlier.GetText())
 }
 
 // dropKeptErrors removes the errors that keep a redrive from succeeding, given that the handler has returned err. It

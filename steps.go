@@ -13,9 +13,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -44,13 +46,14 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 //
 // A Permanent error is stored, too, so a handler that goes on takes the same path in later attempts. They get up to 4 KiB
 // of its text, or 200 bytes if the steps need the room. errors.Is recognizes its sentinels by their type and text, so keep
-// both while executions are unfinished. errors.As finds its concrete types, but no interfaces. Their fields are saved as
-// JSON, except for unexported pointers and maps, so tag secrets with `json:"-"`. Other errors are not stored.
+// both while executions are unfinished. errors.As finds its concrete types, but no interfaces. Their fields are saved,
+// also unexported ones, so tag secrets with `json:"-"`. Unexported pointers and maps are left out, and so is a type whose
+// method Error panics without them. Other errors are not stored.
 //
 // Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those that
 // have failed at the very end. It keeps the other errors at first, because a later step may have done the work. But if
 // no step fails anew, and the handler returns the same error of its own at the same place, such as "2 failed", further
-// attempts repeat those steps, too: one by one from the last, until the handler succeeds or reports something else.
+// attempts repeat those steps, too: one by one from the last, until the handler succeeds or its error has a new word.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -295,7 +298,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 	if err := c.node.commits.RaiseLevelSoon(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
-	saved, err := c.steps.reserve(name, c.lastCheckpoint, agent.AttemptsBeforeRedrive(c.attempt))
+	saved, err := c.steps.reserve(name, c.lastCheckpoint, c.attempt)
 	if err != nil || ctx.Err() != nil {
 		return saved, err
 	}
@@ -307,7 +310,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 
 // reserve marks a name as used in this attempt, and returns what an earlier attempt has saved under it. last is
 // the checkpoint with which the attempt began.
-func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeRedrive int32) (*store.Step, error) {
+func (s *stepState) reserve(name string, last *store.Checkpoint, attempt *dispatch.Attempt) (*store.Step, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -318,7 +321,7 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeR
 	case last != nil && last.Format == store.FormatOpaque:
 		return nil, ofOtherRelease(invalid(stepField(name), "is in an execution that has a checkpoint; continue from LastCheckpoint, or redrive it with StartOver"))
 	}
-	if err := s.loadOnce(last, attemptsBeforeRedrive); err != nil {
+	if err := s.loadOnce(last, attempt); err != nil {
 		return nil, ofOtherRelease(err)
 	}
 	call := s.byName[name]
@@ -342,12 +345,15 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeR
 }
 
 // loadOnce reads the steps of earlier attempts. The caller holds s.mu.
-func (s *stepState) loadOnce(last *store.Checkpoint, attemptsBeforeRedrive int32) (err error) {
+func (s *stepState) loadOnce(last *store.Checkpoint, attempt *dispatch.Attempt) (err error) {
 	if s.saved != nil {
 		return nil
 	}
-	if s.saved, err = store.StepsToContinue(last, attemptsBeforeRedrive); err != nil {
+	if s.saved, err = store.StepsToContinue(last, agent.AttemptsBeforeRedrive(attempt)); err != nil {
 		return errs.Translate(err)
+	}
+	if own := s.saved.OwnFailure; own.GetSteps() > 0 && own.Text == "" { // an older release has not noted the error
+		own.Text = storederr.Beginning(agent.LastError(attempt))
 	}
 	s.begun = map[string]error{}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))

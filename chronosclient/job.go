@@ -66,7 +66,7 @@ type Retry struct {
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first failed one began; default: no limit
+	MaxElapsed  time.Duration // no attempt later than this after the first failed or postponed one began; default: no limit
 	NoJitter    bool          // wait the whole delay
 	MaxLost     int           // lost attempts after which the execution ends as lost; default: no limit
 }

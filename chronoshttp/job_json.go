@@ -82,7 +82,7 @@ type retryJSON struct {
 	Initial     duration `json:"initial,omitzero" doc:"default 1s"`
 	Multiplier  float64  `json:"multiplier,omitempty" doc:"default 2"`
 	Max         duration `json:"max,omitzero" doc:"default 1h"`
-	MaxElapsed  duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first began"`
+	MaxElapsed  duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first failed or postponed one began"`
 	NoJitter    bool     `json:"no_jitter,omitempty" doc:"take the whole delay, not a random share of it"`
 	MaxLost     int      `json:"max_lost,omitempty" doc:"lost attempts after which the execution ends as lost; default: no limit"`
 }

@@ -103,6 +103,9 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x),
 		},
 	}
+	if x.HasCheckpoint {
+		out.Tag.(*attemptState).lastError = x.Error
+	}
 	if def.Webhook != nil {
 		if webhooks[def.Webhook] == nil {
 			webhooks[def.Webhook] = WebhookFrom(def.Webhook)
@@ -118,6 +121,9 @@ func TraceOf(at *dispatch.Attempt) *store.Trace { return at.Tag.(*attemptState).
 
 // AttemptsBeforeRedrive returns how many attempts the execution had before its last redrive, 0 without one.
 func AttemptsBeforeRedrive(at *dispatch.Attempt) int32 { return at.Tag.(*attemptState).beforeRedrive }
+
+// LastError returns the error of the execution's previous attempt, if the execution has steps or a checkpoint.
+func LastError(at *dispatch.Attempt) string { return at.Tag.(*attemptState).lastError }
 
 // startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
 // only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt

@@ -59,7 +59,8 @@ type attemptState struct {
 	standbyEnd  time.Time
 	wokenFrom   int64 // see WokenFrom
 
-	beforeRedrive int32 // see AttemptsBeforeRedrive
+	beforeRedrive int32  // see AttemptsBeforeRedrive
+	lastError     string // see LastError
 
 	judged  sync.Once
 	verdict Verdict

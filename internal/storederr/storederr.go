@@ -108,7 +108,7 @@ func As(rec *store.StepError, target any) bool {
 }
 
 // Beginning returns as much of an error's text as SaysNothingNew needs.
-func Beginning(err error) string { return cut(fmt.Sprint(err), shortText) }
+func Beginning(text string) string { return cut(text, shortText) }
 
 // SaysNothingNew reports whether an earlier text contains all words of a later one, except for words with digits. So
 // "1 payment failed: ann" is the same complaint as "2 payments failed: ann, bob", and "the database is down" is not.

@@ -94,6 +94,16 @@ func TestTypeThatJSONRefuses(t *testing.T) {
 	}
 }
 
+type pointingError struct{ code *int }
+
+func (e pointingError) Error() string { return fmt.Sprint(*e.code) }
+
+func TestAsGivesNoValueThatPanics(t *testing.T) {
+	if As(Record(pointingError{new(int)}), &pointingError{}) {
+		t.Error("As has found it")
+	}
+}
+
 type redactedError struct{ pin int }
 
 func (redactedError) Error() string                { return "wrong PIN" }

@@ -44,7 +44,21 @@ func encode(original error, mayStore func(text string) bool) *store.ErrorValue {
 		addressable.Elem().Set(reflect.ValueOf(original))
 		v.Hidden = encodeFields(hiddenFields(addressable, hidesAll), mayStore)
 	}
+	if !isUsable(v, t) {
+		return nil
+	}
 	return v
+}
+
+// isUsable reports whether a value can be restored so far that its method Error does not panic.
+func isUsable(v *store.ErrorValue, t reflect.Type) bool {
+	defer func() { _ = recover() }()
+	restored := reflect.New(t)
+	if !decode(v, restored.Interface()) {
+		return false
+	}
+	_ = restored.Elem().Interface().(error).Error()
+	return true
 }
 
 func isWrapper(t reflect.Type) bool {
