@@ -50,10 +50,10 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // also unexported ones, so tag secrets with `json:"-"`. Unexported pointers and maps are left out, and so is a type whose
 // method Error panics without them. Other errors are not stored.
 //
-// Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those that
-// have failed at the very end. It keeps the other errors at first, because a later step may have done the work. But if
-// no step fails anew, and the handler returns the same error of its own at the same place, such as "2 failed", further
-// attempts repeat those steps, too: one by one from the last, until the handler succeeds or its error has a new word.
+// Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those after
+// which no step has succeeded. It keeps the other errors at first, because a later step may have done the work. But if no
+// step fails anew, and the handler fails as before (after as many steps, and with no new word in an error such as
+// "2 failed"), Chronos repeats those steps, too: one in each extra attempt, from the last, while that error lasts.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
