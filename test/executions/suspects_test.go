@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -195,6 +196,8 @@ func TestScheduleGoesOnBesideAnEndlessSuspect(t *testing.T) {
 			killAfter(k, []time.Duration{70 * time.Second, 10 * time.Second, 3*time.Minute + 5*time.Second}[:kills]...)
 			if x := k.Executions("often")[0]; len(x.Attempts) != kills || x.Final() {
 				t.Fatalf("%d kills have met %d attempts", kills, len(x.Attempts))
+			} else if text := x.Attempts[kills-1].Error; strings.Contains(text, "apart") != (kills == 3) {
+				t.Errorf("after %d kills, the history says: %s", kills, text)
 			}
 			k.Advance(costs + 10*time.Minute)
 			if n := countSucceeded(k, "often"); n < 10 {
