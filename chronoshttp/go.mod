@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270101035105-0000b494e4c4
+require github.com/chronos-go/chronos v0.0.0-20270101040430-fdf785ba687a
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

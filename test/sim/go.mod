@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20270101035105-0000b494e4c4
+	github.com/chronos-go/chronos v0.0.0-20270101040430-fdf785ba687a
 )
 
 require (
