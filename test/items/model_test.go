@@ -417,7 +417,7 @@ func (m *model) stop(node string, crash bool, now time.Time) {
 			x.losses++
 			x.lostInRow++
 			x.runsApart = x.lostInRow > suspectAfter || x.losses+1 == m.jobs[x.job].maxLost
-			x.suspect = x.runsApart || x.lostInRow == suspectAfter
+			x.suspect = x.runsApart || x.losses >= suspectAfter // any repeated loss delays it
 		} else if !x.deadline.IsZero() {
 			x.deadline = x.deadline.Add(now.Sub(x.began))
 		}
