@@ -17,7 +17,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
-	"github.com/chronos-go/chronos/test/upgrade/story"
+	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
 var stories = flag.Int("stories", 0, "how many stories to compare; 0 skips that")
@@ -121,7 +121,7 @@ func compareReleases(t *testing.T, earlier, later string) map[uint64][]story.Dif
 
 func playStories(t *testing.T, tree string) (outcomes map[uint64]story.Outcome) {
 	file := filepath.Join(t.TempDir(), "outcomes.json")
-	must(t, goCommand(t, tree, "test", "./test/upgrade/story/player", "-tags=campaign", "-vet=off", "-count=1", "-cpu=1", "-timeout=0",
+	must(t, goCommand(t, tree, "test", "./test/upgrade/internal/story/player", "-tags=campaign", "-vet=off", "-count=1", "-cpu=1", "-timeout=0",
 		"-seed", fmt.Sprint(testseed.Seed(t)), "-stories", fmt.Sprint(*stories), "-out", file))
 	data, err := os.ReadFile(file)
 	if err == nil {

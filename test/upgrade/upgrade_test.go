@@ -47,7 +47,7 @@ func treeOf(t *testing.T, commit string) string {
 		t.Skipf("the older program is in the history of the repository, which is not here: %v\n%s", err, out)
 	}
 	must(t, command(t, tree, "tar", "xf", "tree.tar"))
-	must(t, command(t, ".", "cp", "-r", "node", "story", programs))
+	must(t, command(t, ".", "cp", "-r", "node", "internal", programs))
 	return tree
 }
 

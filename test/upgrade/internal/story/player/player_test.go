@@ -10,7 +10,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chronos-go/chronos/test/upgrade/story"
+	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
 var (
