@@ -51,9 +51,10 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // method Error panics without them. Other errors are not stored.
 //
 // Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those after
-// which no step has succeeded. It keeps the other errors at first, because a later step may have done the work. But if no
-// step fails anew, and the handler fails as before (after as many steps, and with no new word in an error such as
-// "2 failed"), Chronos repeats those steps, too: one in each extra attempt, from the last, while that error lasts.
+// which it began no step or sleep; if it returns no such error, also all that failed for good in a row at the end.
+// It keeps the other errors at first, because a later step may have done the work. But if no step fails anew, and the
+// handler fails as before (after as many steps, and with no new word in an error such as "2 failed"), Chronos repeats
+// those steps, too: one in each extra attempt, from the last, while that error lasts.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
