@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270101053450-cbcb0bddb6fb
+	github.com/chronos-go/chronos v0.0.0-20270101053853-c71b00225e7d
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
