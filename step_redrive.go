@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/storederr"
@@ -23,6 +24,7 @@ type ending struct {
 	mayRecover bool         // a step has returned an error that is not stored, so a retry repeats it
 	isOwn      bool         // the error wraps that of no step
 	steps      int32        // how many steps and sleeps the attempt has begun
+	finished   int32        // see stepState.countFinished
 	text       string       // the beginning of the error
 	earlier    *store.OwnFailure
 }
@@ -45,6 +47,7 @@ func (c *handlerCall) endingWith(err error) (end ending) {
 		}
 	}
 	end.steps = int32(len(s.begun))
+	end.finished = s.countFinished()
 	end.earlier = s.saved.GetOwnFailure()
 	unstored := slices.Collect(maps.Values(s.begun))
 	s.mu.Unlock() // errors.Is and errors.As may take the lock
@@ -76,12 +79,37 @@ func (end ending) causesOf(err error, attemptsBeforeRedrive int32) []*stepError 
 	if !end.isOwn && !end.failedAnew {
 		return slices.DeleteFunc(end.kept, func(e *stepError) bool { return !errors.Is(err, e) })
 	}
-	endsAsBeforeRedrive := end.earlier.GetAttempt() <= attemptsBeforeRedrive && end.earlier.GetSteps() == end.steps && !end.failedAnew
 	// Once steps are being repeated, one that still fails must not hold up the others.
-	if end.hasEarlierError() && (endsAsBeforeRedrive || end.earlier.GetRepeating()) {
-		return end.kept[len(end.kept)-1:]
+	if !end.hasEarlierError() || !(end.isAsBefore(attemptsBeforeRedrive) || end.earlier.GetRepeating()) {
+		return nil
 	}
-	return nil
+	text := err.Error()
+	for _, e := range slices.Backward(end.kept) {
+		if strings.Contains(text, e.Error()) { // the handler has wrapped it with %v
+			return []*stepError{e}
+		}
+	}
+	return end.kept[len(end.kept)-1:]
+}
+
+// isAsBefore reports whether the redrive has changed nothing about where and how the handler fails.
+func (end ending) isAsBefore(attemptsBeforeRedrive int32) bool {
+	isSamePlace := end.earlier.GetAttempt() <= attemptsBeforeRedrive && end.earlier.GetSteps() == end.steps && !end.failedAnew
+	return isSamePlace && !end.hasNewNumbers()
+}
+
+// hasNewNumbers reports whether the error differs from the earlier one although no further step has finished, as
+// "status 503" does from "status 401". Numbers that change with each attempt, such as times, count only once.
+func (end ending) hasNewNumbers() bool {
+	return end.text != end.earlier.GetText() && end.finished == end.earlier.GetFinished() && !end.earlier.GetNumbersVary()
+}
+
+// record returns what is saved about a failure of the handler's own.
+func (end ending) record(attempt int, repeating bool) *store.OwnFailure {
+	return &store.OwnFailure{
+		Attempt: int32(attempt), Steps: end.steps, Finished: end.finished, Text: end.text, Repeating: repeating,
+		NumbersVary: end.hasEarlierError() && (end.hasNewNumbers() || end.earlier.GetNumbersVary()),
+	}
 }
 
 // hasEarlierError reports whether the handler has returned an error of its own that says no more than its earlier one.
@@ -103,7 +131,7 @@ func (c *handlerCall) dropKeptErrors(err error) bool {
 			saved.List = slices.DeleteFunc(saved.List, func(step *store.Step) bool { return step == e.step })
 		}
 		if end.isOwn {
-			saved.OwnFailure = &store.OwnFailure{Attempt: int32(c.attempt.Number), Steps: end.steps, Text: end.text, Repeating: true}
+			saved.OwnFailure = end.record(c.attempt.Number, true)
 		}
 		return nil
 	})
@@ -114,14 +142,24 @@ func (c *handlerCall) dropKeptErrors(err error) bool {
 // ends in the same way, and saves it.
 func (c *handlerCall) saveOwnFailure(err error) {
 	end := c.endingWith(err)
-	if !end.isOwn || end.hasEarlierError() && end.earlier.GetSteps() == end.steps {
+	if !end.isOwn || end.hasEarlierError() && end.earlier.GetSteps() == end.steps && !end.hasNewNumbers() {
 		return
 	}
 	repeating := end.earlier.GetRepeating() && end.hasEarlierError()
 	_ = c.saveSteps(func() error {
-		c.steps.saved.OwnFailure = &store.OwnFailure{Attempt: int32(c.attempt.Number), Steps: end.steps, Text: end.text, Repeating: repeating}
+		c.steps.saved.OwnFailure = end.record(c.attempt.Number, repeating)
 		return nil
 	})
+}
+
+// countFinished returns how many steps and sleeps are saved without an error. The caller holds s.mu.
+func (s *stepState) countFinished() (n int32) {
+	for _, step := range s.saved.GetList() {
+		if step.Error == nil {
+			n++
+		}
+	}
+	return n
 }
 
 // noteBegun counts a step or sleep, and forgets a failure that the handler has got past. The caller holds s.mu.

@@ -53,8 +53,8 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those after
 // which it began no step or sleep; if it returns no such error, also all that failed for good in a row at the end.
 // It keeps the other errors at first, because a later step may have done the work. But if no step fails anew, and the
-// handler fails as before (after as many steps, and with no new word in an error such as "2 failed"), Chronos repeats
-// those steps, too: one in each extra attempt, from the last, while that error lasts.
+// handler fails as before (after as many steps, with the same error, such as "2 failed"), Chronos repeats those steps,
+// too, while that error lasts: one in each extra attempt, first those that the error quotes, and then from the last.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -355,6 +355,7 @@ func (s *stepState) loadOnce(last *store.Checkpoint, attempt *dispatch.Attempt) 
 	}
 	if own := s.saved.OwnFailure; own.GetSteps() > 0 && own.Text == "" { // an older release has not noted the error
 		own.Text = storederr.Beginning(agent.LastError(attempt))
+		own.Finished = s.countFinished()
 	}
 	s.begun = map[string]error{}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))

@@ -117,7 +117,28 @@ func (o *outside) order(ctx context.Context) error {
 	if o.at("invoice") != nil {
 		return errors.New("no invoice")
 	}
+	for _, status := range []string{"401", "503"} {
+		if o.at(status) != nil {
+			return errors.New("status " + status)
+		}
+	}
 	return o.at("end")
+}
+
+func (o *outside) orderWithLicense(ctx context.Context) error {
+	licenseErr := o.step(ctx, "license")
+	if err := o.order(ctx); err != nil || licenseErr == nil {
+		return err
+	}
+	return fmt.Errorf("no license: %v", licenseErr)
+}
+
+func (o *outside) payoutWithTime(ctx context.Context) error {
+	time.Sleep(time.Second)
+	if err := o.payout(ctx); err != nil {
+		return fmt.Errorf("%w at %s", err, time.Now().Format(time.TimeOnly))
+	}
+	return nil
 }
 
 func TestRedriveFinishesStepsAndPaysOnce(t *testing.T) {
@@ -147,6 +168,10 @@ func TestRedriveFinishesStepsAndPaysOnce(t *testing.T) {
 		"it then fails at an earlier one": {(*outside).order, twice, "card label! | stock?", "wallet pack | ship"},
 		"it fails where it once did":      {(*outside).order, twice, "card stock? pack | stock?", "wallet | pack ship"},
 		"it then fails in another way":    {(*outside).order, twice, "card invoice! | end! |", "wallet pack ship | |"},
+		"it then gets another status":     {(*outside).order, twice, "card 401! | 503! |", "wallet pack ship | |"},
+		"the cause is before the card":    {(*outside).orderWithLicense, twice, "license card |", "wallet pack ship | license"},
+		"its error has the time":          {(*outside).payoutWithTime, twice, "a c |", "b d | c a"},
+		"the same without retries":        {(*outside).payoutWithTime, chronos.Retry{}, "a c | |", "b d | | c a"},
 		"a step was the cause":            {(*outside).order, twice, "card pack | label?", "wallet | pack ship"},
 		"a step's timeout was the cause":  {(*outside).order, twice, "card pack? pack? | label?", "wallet | pack ship"},
 		"a later kept error is the cause": {(*outside).order, twice, "card ship | end?", "wallet pack tell | ship"},

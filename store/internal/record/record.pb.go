@@ -4305,9 +4305,11 @@ func (x *Steps) GetOwnFailure() *OwnFailure {
 type OwnFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempt       int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	Steps         int32                  `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`         // how many steps and sleeps that attempt had begun
-	Repeating     bool                   `protobuf:"varint,3,opt,name=repeating,proto3" json:"repeating,omitempty"` // it has failed there again after a redrive, so its failed steps are repeated one by one
-	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`            // the beginning of the error; "" = unknown
+	Steps         int32                  `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`                                // how many steps and sleeps that attempt had begun
+	Repeating     bool                   `protobuf:"varint,3,opt,name=repeating,proto3" json:"repeating,omitempty"`                        // it has failed there again after a redrive, so its failed steps are repeated one by one
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`                                   // the beginning of the error; "" = unknown
+	Finished      int32                  `protobuf:"varint,5,opt,name=finished,proto3" json:"finished,omitempty"`                          // how many steps and sleeps were saved without an error
+	NumbersVary   bool                   `protobuf:"varint,6,opt,name=numbers_vary,json=numbersVary,proto3" json:"numbers_vary,omitempty"` // the attempt before had the same error with other numbers, although as many steps had finished
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4368,6 +4370,20 @@ func (x *OwnFailure) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *OwnFailure) GetFinished() int32 {
+	if x != nil {
+		return x.Finished
+	}
+	return 0
+}
+
+func (x *OwnFailure) GetNumbersVary() bool {
+	if x != nil {
+		return x.NumbersVary
+	}
+	return false
 }
 
 // Step is a step that a handler has finished, or a sleep that it has begun.
@@ -8404,13 +8420,15 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04list\x18\x01 \x03(\v2\x16.chronos.store.v1.StepR\x04list\x124\n" +
 	"\tunhandled\x18\x02 \x03(\v2\x16.chronos.store.v1.StepR\tunhandled\x12=\n" +
 	"\vown_failure\x18\x03 \x01(\v2\x1c.chronos.store.v1.OwnFailureR\n" +
-	"ownFailure\"n\n" +
+	"ownFailure\"\xad\x01\n" +
 	"\n" +
 	"OwnFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x05R\aattempt\x12\x14\n" +
 	"\x05steps\x18\x02 \x01(\x05R\x05steps\x12\x1c\n" +
 	"\trepeating\x18\x03 \x01(\bR\trepeating\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\"\x9f\x01\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x1a\n" +
+	"\bfinished\x18\x05 \x01(\x05R\bfinished\x12!\n" +
+	"\fnumbers_vary\x18\x06 \x01(\bR\vnumbersVary\"\x9f\x01\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x16\n" +
