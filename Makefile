@@ -63,7 +63,7 @@ vet-ci:
 	GOWORK=off $(MAKE) vet MODULES=.ci/tools
 
 lint-ci: $(LINTER)
-	$(LINTER) run $(WORK_PACKAGES)
+	$(LINTER) run --disable govet $(WORK_PACKAGES) # vet-ci has run that
 	GOWORK=off $(MAKE) lint MODULES=.ci/tools
 
 test-ci:
@@ -97,11 +97,18 @@ RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWa
 RACE_CI_TESTS := $(RACE_CI_TESTS)|ManyCallers|Proposer|Transfer|FastTakeover|SecretsRotate|GrowsAndShrinks|KilledEphemeral
 RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall|RunsOnce|LeaderCutOff|PlannedStop|Silent)
 
-# The timers of several nodes are often due together, so their tests use one processor to avoid the crash described above.
-race-ci:
-	$(GO) test -race -short -timeout 30m -skip '$(RACE_CI_SKIP)' $(RACE_CI)
+.PHONY: race-ci-parts race-ci-store race-ci-nodes
+race-ci: race-ci-parts race-ci-store race-ci-nodes
+
+race-ci-parts:
+	$(GO) test -race -short -timeout 30m -p 1 -skip '$(RACE_CI_SKIP)' $(RACE_CI)
+
+race-ci-store:
 	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' ./store
-	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' -cpu 1 $(RACE_CI_NODES)
+
+# The timers of several nodes are often due together, so their tests use one processor to avoid the crash described above.
+race-ci-nodes:
+	$(GO) test -race -short -timeout 30m -p 1 -run '$(RACE_CI_TESTS)' -cpu 1 $(RACE_CI_NODES)
 
 race-ci-build: # compiles for race-ci, and runs nothing
 	$(GO) list -race -export -test $(RACE_CI) ./store $(RACE_CI_NODES) > /dev/null
