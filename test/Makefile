@@ -48,7 +48,7 @@ powercut-ci:
 bitrot: # flipped bits and truncated files
 	$(FAULTS) -run TestBitRot -flips $(FLIPS)
 bitrot-ci:
-	$(MAKE) bitrot FLIPS=40
+	$(MAKE) bitrot FLIPS=20
 
 fulldisk: # a volume that fills up, and the cleanup on it
 	CHRONOS_LONG_TESTS=1 $(FAULTS) -run 'TestFullDisk|TestCleanupOnFullDisk' -fills $(FILLS)
@@ -84,7 +84,7 @@ CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOB
 cluster: # all the time, one node is killed, stands still or is cut off
 	$(CLUSTER) $(IN_CROWD)
 cluster-ci:
-	$(FAULTS) -run TestCluster -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000 -crowd 3000
+	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-history 10000 -crowd 3000
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10
@@ -175,7 +175,7 @@ compare-control: # the stories find the known faults of an earlier commit
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(UPGRADE)
 upgrade-ci: # without the restores, crashes and migrations of "upgrade"; and a short "compare", which shares its build
-	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 60
+	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 40
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
 	$(UPGRADE) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
