@@ -85,7 +85,7 @@ func (end ending) causesOf(err error, attemptsBeforeRedrive int32) []*stepError 
 	}
 	text := err.Error()
 	for _, e := range slices.Backward(end.kept) {
-		if strings.Contains(text, e.Error()) { // the handler has wrapped it with %v
+		if strings.HasSuffix(text, e.Error()) { // the handler has wrapped it with %v
 			return []*stepError{e}
 		}
 	}
@@ -99,9 +99,11 @@ func (end ending) isAsBefore(attemptsBeforeRedrive int32) bool {
 }
 
 // hasNewNumbers reports whether the error differs from the earlier one although no further step has finished, as
-// "status 503" does from "status 401". Numbers that change with each attempt, such as times, count only once.
+// "status 503" does from "status 401". Other numbers that change with each attempt, such as times, count only once.
 func (end ending) hasNewNumbers() bool {
-	return end.text != end.earlier.GetText() && end.finished == end.earlier.GetFinished() && !end.earlier.GetNumbersVary()
+	earlier := end.earlier.GetText()
+	isNews := !end.earlier.GetNumbersVary() || storederr.Status(end.text) != storederr.Status(earlier)
+	return end.text != earlier && end.finished == end.earlier.GetFinished() && isNews
 }
 
 // record returns what is saved about a failure of the handler's own.

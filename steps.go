@@ -54,7 +54,7 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // which it began no step or sleep; if it returns no such error, also all that failed for good in a row at the end.
 // It keeps the other errors at first, because a later step may have done the work. But if no step fails anew, and the
 // handler fails as before (after as many steps, with the same error, such as "2 failed"), Chronos repeats those steps,
-// too, while that error lasts: one in each extra attempt, first those that the error quotes, and then from the last.
+// too, while that error lasts: one in each extra attempt, first one whose error ends its text, and then from the last.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -118,6 +119,16 @@ func SaysNothingNew(later, earlier string) bool {
 	return !slices.ContainsFunc(words, func(word string) bool {
 		return !strings.ContainsFunc(word, unicode.IsDigit) && !strings.Contains(earlier, word)
 	})
+}
+
+// Status returns the first word of a text that looks like the HTTP status of a failure, "" if there is none.
+func Status(text string) string {
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(" =:,()", r) }) {
+		if n, err := strconv.Atoi(word); err == nil && n >= 400 && n < 600 {
+			return word
+		}
+	}
+	return ""
 }
 
 // tree lists err and all that it wraps, in the order in which errors.As searches.

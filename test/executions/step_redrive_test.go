@@ -117,7 +117,7 @@ func (o *outside) order(ctx context.Context) error {
 	if o.at("invoice") != nil {
 		return errors.New("no invoice")
 	}
-	for _, status := range []string{"401", "503"} {
+	for _, status := range []string{"500", "401", "503"} {
 		if o.at(status) != nil {
 			return errors.New("status " + status)
 		}
@@ -169,6 +169,7 @@ func TestRedriveFinishesStepsAndPaysOnce(t *testing.T) {
 		"it fails where it once did":      {(*outside).order, twice, "card stock? pack | stock?", "wallet | pack ship"},
 		"it then fails in another way":    {(*outside).order, twice, "card invoice! | end! |", "wallet pack ship | |"},
 		"it then gets another status":     {(*outside).order, twice, "card 401! | 503! |", "wallet pack ship | |"},
+		"and has had a third":             {(*outside).order, twice, "card 500? 401! | 503! |", "wallet pack ship | |"},
 		"the cause is before the card":    {(*outside).orderWithLicense, twice, "license card |", "wallet pack ship | license"},
 		"its error has the time":          {(*outside).payoutWithTime, twice, "a c |", "b d | c a"},
 		"the same without retries":        {(*outside).payoutWithTime, chronos.Retry{}, "a c | |", "b d | | c a"},
