@@ -106,7 +106,7 @@ func TestStartFreesWhatAKilledRestoreHasLeft(t *testing.T) {
 
 func TestFullStartKeepsTheOnlyIntactSnapshot(t *testing.T) {
 	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
-		if err := errors.Join(n.dir.EmptyNewestSnapshot(t.Context()), n.Close()); err != nil {
+		if err := errors.Join(n.dir.EmptyNewestSnapshot(t.Context()), n.Close(), os.RemoveAll(filepath.Join(n.cfg.Dir, "state"))); err != nil {
 			t.Fatal(err)
 		}
 		leave(-1)

@@ -31,7 +31,7 @@ const guardFloor = 384 << 20
 
 func guardOn(t *testing.T, dir string, d *volume) *Guard {
 	t.Helper()
-	g, err := NewGuard(dir, GuardOptions{Free: d.space, Reserve: 1 << 20})
+	g, err := NewGuard(dir, GuardOptions{Free: d.space, Reserve: 1 << 20, Floor: guardFloor})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,6 +111,8 @@ func TestFullDisk(t *testing.T) {
 	}
 	d.free.Store(8 << 20) // below the floor, but enough to end with
 	closeStore(t, s)
+	closeStore(t, open(t, o))
+	d.free.Store(1 << 20)
 	if _, err := Open(o); !errors.Is(err, ErrDiskFull) {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestGuard(t *testing.T) {
 		}
 		return info.Size()
 	}
-	const floor, back = largeFloor, largeFloor + 1<<20
+	const floor, back = leastFloor, leastFloor + 1<<20
 	steps := []struct {
 		free    int64
 		full    bool
@@ -69,7 +69,7 @@ func TestGuard(t *testing.T) {
 		if errors.Is(err, ErrFull) != step.full || (err != nil) != step.full || g.Full() != step.full || reserve() != step.reserve {
 			t.Errorf("step %d: %v, reserve %d", i, err, reserve())
 		}
-		if step.full && (!strings.Contains(err.Error(), strconv.Quote(dir)) || !strings.Contains(err.Error(), "needs 385 MiB")) {
+		if step.full && (!strings.Contains(err.Error(), strconv.Quote(dir)) || !strings.Contains(err.Error(), "needs 49 MiB")) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
@@ -145,7 +145,7 @@ func TestFullDiskIsLoggedOnceWhenItBeginsAndEnds(t *testing.T) {
 		look(5 << 20)
 		look(3 << 20)
 		look(1 << 30)
-		said(fmt.Sprintf("free=%d needed=%d", 5<<20, largeFloor+1<<20), "duration=10s")
+		said(fmt.Sprintf("free=%d needed=%d", 5<<20, leastFloor+1<<20), "duration=10s")
 		for range 60 { // ten minutes
 			look(1 << 20)
 			look(1 << 30)
@@ -154,4 +154,20 @@ func TestFullDiskIsLoggedOnceWhenItBeginsAndEnds(t *testing.T) {
 			t.Errorf("%d lines in ten minutes:\n%s", n, lines.String())
 		}
 	})
+}
+
+func TestFloorFollowsTheDirectory(t *testing.T) {
+	dir := t.TempDir()
+	if err := createReserve(filepath.Join(dir, "state"), 64<<20); err != nil {
+		t.Fatal(err)
+	}
+	for freeMiB, wantSpare := range map[int64]int64{2000: 2000 - 384, 350: 143, 66: 1, 62: -1, 10: -38} {
+		g, err := NewGuard(dir, GuardOptions{Free: newVolume(freeMiB << 20).space, Reserve: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if spare := (g.Spare() + 1<<19) >> 20; spare != wantSpare || (g.Check() != nil) != (wantSpare < 0) {
+			t.Errorf("with %d MiB free, %d are spare; %v", freeMiB, spare, g.Check())
+		}
+	}
 }

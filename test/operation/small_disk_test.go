@@ -38,13 +38,18 @@ func dataBytes(dir string) int64 {
 }
 
 // smallDisks gives each node a simulated volume of its own, with so much room above the floor.
-func smallDisks(t *testing.T, room func(node string) int64) {
+func smallDisks(t *testing.T, room func(node string) int64) { simulateDisks(t, 0, room) }
+
+// sharedDisks is smallDisks on large volumes that other programs have filled.
+func sharedDisks(t *testing.T, room func(node string) int64) { simulateDisks(t, 1<<30, room) }
+
+func simulateDisks(t *testing.T, ofOthers int64, room func(node string) int64) {
 	const floor = 64 << 20
 	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		node := c.ID
 		c.Guard = store.GuardOptions{Reserve: -1, Floor: floor, Free: func(dir string) (free, total uint64, err error) {
 			size := floor + room(node)
-			return uint64(size - dataBytes(dir)), uint64(size), nil
+			return uint64(size - dataBytes(dir)), uint64(size + ofOthers), nil
 		}}
 	})
 }
@@ -193,8 +198,11 @@ func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "ticks", Schedule: chronos.Every(time.Second)})
 		r.MustPut(chronos.Job{Parallel: 40, Retry: chronos.Retry{MaxAttempts: 4, Initial: time.Millisecond}})
 		first := r.MustTrigger("job", largeItem())
-		room.Store(int64(fillWithItems(r.Ctx, r.T, r.Scheduler)) * 5 / 2)
-		time.Sleep(10 * time.Second)
+		bytes := int64(fillWithItems(r.Ctx, r.T, r.Scheduler))
+		for tenths := int64(25); tenths >= 13; tenths-- { // slowly, so that the log and the snapshots can make way
+			room.Store(bytes * tenths / 10)
+			time.Sleep(10 * time.Second)
+		}
 		r.Start()
 		r.Must(r.Resume(r.Ctx, "job"))
 		time.Sleep(3 * time.Second)
@@ -235,7 +243,7 @@ func TestFailureOfASmallItemWaitsAtTheLastLimit(t *testing.T) {
 				r.MustHandleAs("fail", rig.Fail)
 				r.MustPut(chronos.Job{ID: "small", Handler: "fail"})
 				item := r.MustTrigger("small", chronos.TriggerRequest{})
-				growBeyondLimits(r, 47)
+				growBeyondLimits(r, 77)
 				r.Start()
 				time.Sleep(3 * time.Second)
 				before := r.MustExecution(item.ID).Status

@@ -1,29 +1,45 @@
 package space
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 )
 
 const mib = 1 << 20
 
-func TestPressure(t *testing.T) {
+func TestLeastValuableGoesFirst(t *testing.T) {
+	const room = 1280 * mib
 	for name, c := range map[string]struct {
-		state        State
-		before, want Pressure
+		state     State
+		didRefuse bool
+		files     int64
+		want      string
 	}{
-		"a quarter":                   {State{Bytes: 250 * mib}, None, None},
-		"more":                        {State{Bytes: 251 * mib}, None, NoNewWork},
-		"just below again":            {State{Bytes: 249 * mib}, NoNewWork, NoNewWork},
-		"well below again":            {State{Bytes: 240 * mib}, NoGrowth, None},
-		"tiny items that may fail":    {State{Bytes: 100 * mib, Unfinished: 320_000}, None, NoNewWork},
-		"tiny items that are failing": {State{Bytes: 250 * mib, Unfinished: 320_000}, None, ShortFailures},
-		"tiny items at level 6":       {State{Bytes: 60 * mib, Unfinished: 150_000, LongHistories: true}, None, NoNewWork},
-		"nearly half":                 {State{Bytes: 451 * mib}, None, NoFailures},
-		"more than two fifths":        {State{Bytes: 401 * mib}, None, NoGrowth},
+		"a quarter":                 {state: State{Bytes: 320 * mib, History: 300 * mib}, files: room, want: "0"},
+		"more, with history":        {state: State{Bytes: 321 * mib, History: 300 * mib}, want: "41"},
+		"with little history":       {state: State{Bytes: 321 * mib, History: 30 * mib}, want: "20"},
+		"with only the newest":      {state: State{Bytes: 321 * mib, History: 20 * mib}, want: "0"},
+		"a burst of history":        {state: State{Bytes: 430 * mib, History: 300 * mib}, want: "150 overflows"},
+		"more, without history":     {state: State{Bytes: 321 * mib}, want: "0 refuses"},
+		"just below again":          {state: State{Bytes: 319 * mib}, didRefuse: true, want: "0 refuses"},
+		"well below again":          {state: State{Bytes: 309 * mib}, didRefuse: true, want: "0"},
+		"tiny items that may fail":  {state: State{Bytes: 200 * mib, Unfinished: 500_000}, want: "0"},
+		"too many of them":          {state: State{Bytes: 280 * mib, Unfinished: 700_000}, want: "0 refuses cuts"},
+		"more than two fifths":      {state: State{Bytes: 513 * mib}, want: "0 refuses cuts holds"},
+		"three quarters":            {state: State{Bytes: 960 * mib}, want: "0 refuses cuts holds"},
+		"more than three quarters":  {state: State{Bytes: 961 * mib}, want: "0 refuses cuts holds fills"},
+		"garbage, and no copy fits": {state: State{Bytes: 321 * mib}, files: 961 * mib, want: "0 refuses fills"},
 	} {
-		if got := c.state.Pressure(1000*mib, c.before); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+		s := c.state
+		got := fmt.Sprint(s.Excess(room) / mib)
+		for i, holds := range []bool{s.Overflows(room), s.Refuses(room, c.didRefuse), s.CutsFailures(room), s.HoldsOutputs(room), s.Fills(room, c.files)} {
+			if holds {
+				got += []string{" overflows", " refuses", " cuts", " holds", " fills"}[i]
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
 }
@@ -37,7 +53,7 @@ func TestStepsKeepTheDiskFromFilling(t *testing.T) {
 	for range 200_000 {
 		switch {
 		case chance.IntN(1000) == 0:
-			goal = min(chance.Int64N(500)*mib, ceiling(room))
+			goal = min(chance.Int64N(500)*mib, room/5*2)
 		case f.Live > goal:
 			f.Live -= mib
 		case f.Live < goal:
