@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -198,7 +199,7 @@ const releaseEvery = time.Minute
 const verifyEvery = 24 * time.Hour
 
 // startMaintenance starts two tasks in the background: the space of deleted values is freed, and
-// once a day the whole state is verified.
+// the whole state is verified once a day, and after a read has met damage.
 func (s *Store) startMaintenance() {
 	if s.opts.InMemory {
 		return
@@ -213,13 +214,38 @@ func (s *Store) startMaintenance() {
 				return
 			case <-day.C:
 				s.verifyAndReport()
+			case seen := <-s.damageSeen:
+				s.confirmDamage(seen)
 			}
 		}
 	})
 }
 
-// verifyAndReport verifies the state once, and reports damage. It runs in the background, after a start
-// and once a day.
+// confirmDamage verifies the state after a read has failed. If Close interrupts that, the read counts as proof, so that
+// the next start repairs the state.
+func (s *Store) confirmDamage(seen error) {
+	s.verifyAndReport()
+	if s.ctx.Err() != nil && s.opts.OnCorrupt != nil {
+		s.opts.OnCorrupt(seen)
+	}
+	select {
+	case <-s.ctx.Done():
+	case <-time.After(time.Minute): // the same read may fail again and again
+	}
+}
+
+// noteDamage has the state verified if the error of a read says that it is damaged. It returns err.
+func (s *Store) noteDamage(err error) error {
+	if errors.Is(err, ErrCorrupt) && !s.opts.Temporary {
+		select {
+		case s.damageSeen <- err:
+		default:
+		}
+	}
+	return err
+}
+
+// verifyAndReport verifies the state once, and reports damage. It runs in the background.
 func (s *Store) verifyAndReport() {
 	g := s.live()
 	err := s.Verify(s.ctx)

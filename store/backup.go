@@ -183,6 +183,8 @@ func newLoadable(key []byte) Message {
 		return &Reference{} // an entry of an index
 	case (prefix == prefixMembers || prefix == prefixFormerKeys) && isJobItem:
 		return &Reference{}
+	case prefix == prefixBareKeys && isJobItem && len(item) > 8:
+		return &BareKey{}
 	case string(key) == keyKinds:
 		return &Kinds{}
 	case isActivityKey(key):
@@ -294,7 +296,7 @@ var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
 	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures,
 	prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads,
-	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs,
+	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixBareKeys, prefixSchedule, prefixVersions, prefixJobs,
 }
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to

@@ -439,6 +439,8 @@ func checkPlausible(key []byte, m Message, highestSequence uint64) error {
 			return damage.Errorf("record %q: its version is %d", key, m.Version)
 		}
 		generation = m.Generation
+	case *BareKey:
+		generation = m.Generation
 	case *Schedule:
 		generation = m.Generation
 	case *GroupSchedule:

@@ -53,7 +53,7 @@ func (sn *Snapshot) ContentDigest() (uint64, error) {
 	for _, prefix := range []string{prefixBackups, prefixHeld, prefixNodes, prefixResults} {
 		part, err := sn.r.digestOf([]byte(prefix))
 		if err != nil {
-			return 0, err
+			return 0, sn.s.noteDamage(err)
 		}
 		digest -= part
 	}
@@ -80,5 +80,6 @@ func (sn *Snapshot) BackupClaims() (*BackupClaims, error) {
 	if sn.err != nil {
 		return nil, sn.err
 	}
-	return sn.r.BackupClaims()
+	claims, err := sn.r.BackupClaims()
+	return claims, sn.s.noteDamage(err)
 }

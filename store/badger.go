@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/dgraph-io/badger/v4"
@@ -21,6 +22,7 @@ import (
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/redo"
 )
 
 // These sizes are part of format version 1. Badger ends the process if it opens a log with a
@@ -129,6 +131,26 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *ba
 	return db, fix, nil
 }
 
+// bytesNeededToOpen returns how much Badger may write between its start in dir and a pause: a table for each memtable
+// log, an interrupted flush, and a compaction. Call it after the logs have been cut to their last entry.
+func bytesNeededToOpen(dir string, o Options, unclean bool) int64 {
+	const smallFiles = 2 << 20
+	compactionMax := int64(80 << 20) // see GuardOptions.Floor
+	if o.largeCompactions {
+		compactionMax *= 3
+	}
+	sizes := map[string]int64{}
+	entries, _ := os.ReadDir(dir) // Badger reports the error
+	for _, e := range entries {
+		sizes[filepath.Ext(e.Name())] += disk.Usage(filepath.Join(dir, e.Name()))
+	}
+	flushed := sizes[".mem"] / 4 * 5
+	if unclean { // to a log, and from there to a table
+		flushed += 3 * max(disk.Usage(filepath.Join(dir, redo.FirstName)), disk.Usage(filepath.Join(dir, redo.SecondName)))
+	}
+	return smallFiles + flushed + min(flushed+sizes[".sst"], compactionMax)
+}
+
 // hasMemtableLog reports whether dir may have the log of a memtable, as it does after a crash.
 func hasMemtableLog(dir string) bool {
 	entries, err := os.ReadDir(dir)
@@ -169,6 +191,8 @@ const memAllocate = memTableSize + batchBytes + batchRecords*32
 type logSpace struct {
 	dir    string
 	sparse bool // in tests: see Options.sparseLogs
+	// isDeferred is set from a start on a full disk until there is free space. An allocation would take the last blocks.
+	isDeferred atomic.Bool
 
 	mu            sync.Mutex
 	nextLogNumber int    // number of the next .mem file
@@ -179,7 +203,7 @@ type logSpace struct {
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
 // them into memory, and on a full disk a write to such a page would end the process. It ignores
 // errors, so that a store opens on a full disk; checkSpace tries again before the first write.
-func newLogSpace(dir string, sparse bool) *logSpace {
+func newLogSpace(dir string, sparse, onFullDisk bool) *logSpace {
 	m := &logSpace{dir: dir, sparse: sparse}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -195,7 +219,14 @@ func newLogSpace(dir string, sparse bool) *logSpace {
 			_ = disk.Allocate(path, 1<<16) // the header; there are no values in it
 		}
 	}
-	m.tryAllocate(m.path(m.nextLogNumber - 1)) // the newest memtable log, to which Badger writes
+	newest := m.path(m.nextLogNumber - 1) // the memtable log to which Badger writes
+	if onFullDisk && !sparse {
+		_ = disk.Allocate(newest, 1<<16) // for the record of a pause
+		m.unallocated = newest
+		m.isDeferred.Store(true)
+	} else {
+		m.tryAllocate(newest)
+	}
 	return m
 }
 
@@ -225,7 +256,7 @@ func (m *logSpace) allocateAfterWrite(size int) error {
 
 // prepareNewLogs is allocateAfterWrite for a log that Badger has just begun, before the write that fills it.
 func (m *logSpace) prepareNewLogs() error {
-	if err := m.allocateAfterWrite(0); err != nil {
+	if err := m.allocateAfterWrite(0); err != nil || m.isDeferred.Load() {
 		return err
 	}
 	if err := m.retryAllocation(); disk.LacksDescriptors(err) {
@@ -249,6 +280,7 @@ func (m *logSpace) tryAllocate(path string) {
 func (m *logSpace) retryAllocation() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.isDeferred.Store(false)
 	return m.allocate()
 }
 

@@ -84,5 +84,8 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 	if !fitsOneTransaction(changes, size) {
 		size *= 2 // a large flush is written twice: to a redo file, and to Badger
 	}
+	if g.logSpace.isDeferred.Load() {
+		size *= 2 // Badger's log has no blocks yet
+	}
 	return s.guard.CheckLast(g.logSpace.bytesNeededToClose() + int64(size))
 }

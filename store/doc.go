@@ -69,8 +69,8 @@
 //     state.
 //   - A start after a clean stop compares every file with CLEAN. Any other start checks every table
 //     block by block, cuts the logs after their last complete entry, and compares the state with the
-//     watermark. Up to 200,000 records it also compares the digest before Open returns. With more
-//     records, or after a clean stop, the digest is compared in the background, and then once a day
+//     watermark. Each start of a small state also compares the digest before Open returns. Otherwise it
+//     is compared in the background, as it is once a day and after a read has met damage
 //     (OnCorrupt). In a run with 7,500 flipped bits, truncations and removals in every kind of file, each
 //     start had the right data or returned ErrCorrupt, and none panicked.
 //   - State is never silently empty: a directory with state but without CURRENT is ErrCorrupt.
@@ -88,7 +88,7 @@
 //     deadlocks.
 //   - A start reads the whole directory before Open returns: about a second per gigabyte from a fast disk.
 //   - Badger writes through memory maps, and a write that finds the disk full ends the process. The guard
-//     keeps 384 MiB free on a volume of 8 GiB or more, else 128 MiB, or half of a small volume. Badger's
+//     keeps 384 MiB free on a volume of 8 GiB or more, else 128 MiB, but at most half of what it can have. Badger's
 //     compactions are larger in the first case. With the smaller ones, at full speed, Badger was measured
 //     to write up to 72 MiB after the last commit. In a test, another process filled 20 volumes (tmpfs and
 //     ext4, 256 MiB to 1 GiB) to the last block four times each, at once or a second after a bulk load had

@@ -37,6 +37,7 @@ const (
 	prefixResults         = "results/"        // answers to commands, for repeated ones
 	prefixTriggers        = "keys/"           // idempotency keys of triggers
 	prefixFormerKeys      = "formerkeys/"     // idempotency keys that triggers had before a replacement
+	prefixBareKeys        = "bare/"           // idempotency keys whose executions were shed
 	prefixPayloads        = "payloads/"       // payloads of triggers, and of the schedules of groups
 	prefixLoading         = "loading/"        // exists while a backup is restored
 	prefixBackups         = "backups/"        // which automatic backups are of this state

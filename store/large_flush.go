@@ -119,6 +119,9 @@ func (s *Store) completeFromRedo(g *generation) error {
 	}
 	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", unfinished.Applied.Index, "count", len(unfinished.Changes))
 	f := &flushRun{store: s, gen: g, urgency: flushAwaited}
+	if g.onDisk() && g.logSpace.isDeferred.Load() { // like Close, the start has checked that all fits
+		f.urgency = flushAtClose
+	}
 	// Large values go to the tables here. In value files, each start that fails would leave another copy.
 	return f.writeParts(&flushPlan{merged: unfinished, toBadger: unfinished.Changes}, format)
 }

@@ -31,7 +31,7 @@ func (s *Store) View(fn func(r *Reader) error) error {
 		return err
 	}
 	defer r.view.Release()
-	return fn(r)
+	return s.noteDamage(fn(r))
 }
 
 // newReader returns a reader of the newest commit.

@@ -10,6 +10,7 @@ import (
 
 // Snapshot is the state after one commit, until Release. Commits do not wait for it.
 type Snapshot struct {
+	s   *Store
 	r   *Reader
 	err error
 }
@@ -26,7 +27,7 @@ func (s *Store) Snapshot() *Snapshot {
 		g.leave()
 		return &Snapshot{err: err}
 	}
-	return &Snapshot{r: r}
+	return &Snapshot{s: s, r: r}
 }
 
 // Applied returns the position in the log of the snapshot.
@@ -82,7 +83,7 @@ func (sn *Snapshot) write(f *codec.FrameWriter, writeRecords func(content []byte
 		return nil
 	})
 	if err != nil {
-		return err
+		return sn.s.noteDamage(err)
 	}
 	if len(content) > 0 {
 		if err := writeRecords(content); err != nil {
@@ -90,7 +91,7 @@ func (sn *Snapshot) write(f *codec.FrameWriter, writeRecords func(content []byte
 		}
 	}
 	if err := sn.r.compareDigest(all.digest, all.count); err != nil {
-		return err
+		return sn.s.noteDamage(err)
 	}
 	return f.WriteFrame(codec.FrameEnd, all.encode())
 }

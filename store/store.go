@@ -81,6 +81,8 @@ type Options struct {
 	maxRecordsVerifiedInOpen uint64
 	// largeCompactions is set if the disk has space for them.
 	largeCompactions bool
+	// onFullDisk opens Badger without allocating its log, which the first write then does.
+	onFullDisk bool
 	// sparseLogs leaves Badger's logs without disk blocks, in tests whose directory is in memory.
 	// There, each allocation clears 19 MiB.
 	sparseLogs bool
@@ -118,12 +120,13 @@ type Store struct {
 	watched        []disk.OpenFile // besides gen.openFile
 	closed         bool
 
-	stop      context.CancelFunc
-	ctx       context.Context
-	diskFull  chan struct{}  // wakes the watch
-	committed chan struct{}  // wakes the flusher
-	flushed   chan struct{}  // wakes the collector
-	wg        sync.WaitGroup // collector, verification, removal of old generations
+	stop       context.CancelFunc
+	ctx        context.Context
+	diskFull   chan struct{}  // wakes the watch
+	committed  chan struct{}  // wakes the flusher
+	damageSeen chan error     // wakes the verification
+	flushed    chan struct{}  // wakes the collector
+	wg         sync.WaitGroup // collector, verification, removal of old generations
 }
 
 // Open opens the state below Dir, or creates an empty one if there is none. If a check fails it
@@ -133,6 +136,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		opts: o, log: o.Logger, layout: statedir.In(o.Dir), opened: time.Now(),
 		diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
+		damageSeen: make(chan error, 1),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.open(); err != nil {
@@ -208,7 +212,7 @@ func (s *Store) openMemory() error {
 }
 
 // openDisk opens the state in the directory, or creates an empty one. Before that, it locks the
-// directory, checks the free space, and removes what killed processes have left.
+// directory, and removes what killed processes have left.
 func (s *Store) openDisk() error {
 	if s.opts.Dir == "" {
 		return errors.New("Options.Dir is empty")
@@ -233,9 +237,6 @@ func (s *Store) openDisk() error {
 			return err
 		}
 	}
-	if err := s.guard.Check(); err != nil {
-		return err
-	}
 	s.opts.largeCompactions = s.guard.HasLargeFloor() // the guard keeps enough space free for them
 	name, err := s.layout.ReadCurrent()
 	if err != nil {
@@ -253,6 +254,9 @@ func (s *Store) openDisk() error {
 // createState creates an empty state. The file CREATING exists meanwhile: a start that finds it
 // knows that an earlier one was killed here, and that nothing is lost.
 func (s *Store) createState() error {
+	if err := s.guard.Check(); err != nil {
+		return err
+	}
 	if err := os.WriteFile(s.layout.CreatingFile(), nil, 0o600); err != nil {
 		return err
 	}
@@ -300,10 +304,16 @@ func (s *Store) openState(name string) error {
 			return err
 		}
 	}
+	options := s.opts
+	if options.onFullDisk = s.guard.Check() != nil; options.onFullDisk {
+		if err := s.guard.CheckLast(bytesNeededToOpen(dir, options, s.unclean)); err != nil {
+			return err
+		}
+	}
 	if err := disk.RemoveDurably(s.layout.CleanFile()); err != nil { // so that the next start notices a crash
 		return err
 	}
-	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {
+	if s.gen, err = s.startGeneration(name, dir, options); err != nil {
 		return err
 	}
 	if err := s.loadMetaRecords(); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// maxRecordsVerifiedInOpen is how many records Open verifies at most before it returns, after an unclean stop.
+// maxRecordsVerifiedInOpen is how many records Open verifies at most before it returns.
 // That takes about a quarter of a second. More records are verified in the background.
 const maxRecordsVerifiedInOpen = 200_000
 
@@ -99,14 +99,17 @@ func (r *Reader) eachWithPrefix(prefix []byte, fn func(key, value []byte) error)
 	}
 }
 
-// verifyStart checks all records of a state on disk at each start. After a crash, Open waits for that if
-// the state is small. Otherwise it runs in the background, even after a clean stop, because a failed
-// compaction of Badger loses records without reporting it.
+// verifyStart checks all records of a state on disk at each start, even after a clean stop: a failed compaction of Badger
+// loses records without reporting it, and CLEAN vouches for a bit that has flipped before the stop. If the state is small,
+// Open waits for that, so that the same start can rebuild it.
 func (s *Store) verifyStart() error {
-	if s.unclean && s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen {
+	const bytesMax = 256 << 20
+	files, _, _ := s.FileBytes()
+	switch {
+	case s.opts.InMemory:
+	case s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen && (s.unclean || files <= bytesMax):
 		return s.Verify(s.ctx)
-	}
-	if !s.opts.InMemory {
+	default:
 		s.wg.Go(s.verifyAndReport)
 	}
 	return nil

@@ -15,7 +15,7 @@ func freeSpace(dir string) (free, total uint64, err error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, 0, err
 	}
-	block := uint64(st.Bsize)
+	block := blockSize(&st)
 	return uint64(st.Bavail) * block, uint64(st.Blocks) * block, nil
 }
 

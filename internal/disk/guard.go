@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/lasting"
@@ -20,8 +21,9 @@ const (
 	defaultFloor   = 128 << 20
 	largeFloor     = 384 << 20 // default on a large volume
 	largeVolume    = 8 << 30
-	floorShare     = 2  // the floor is at most half of a small volume
-	reserveShare   = 32 // the reserve is at most a 32nd of it
+	floorShare     = 2       // the floor is at most half of the share; see floor.go
+	reserveShare   = 32      // the reserve is at most a 32nd of it
+	leastReserve   = 4 << 20 // unless the volume itself is that small
 )
 
 // ReserveName is the name of the file that occupies the reserve.
@@ -37,10 +39,10 @@ const (
 // GuardOptions sets the sizes of a Guard. The zero value suits most programs.
 type GuardOptions struct {
 	// Reserve is the size of a file that the guard deletes when the disk is full. 0 means 16 MiB or
-	// a 32nd of the volume, whichever is less; negative means none.
+	// a 32nd of what the directory can have, whichever is less; negative means none.
 	Reserve int64
 	// Floor is how many bytes must be free for a write. 0 means 384 MiB on a volume of 8 GiB or
-	// more, else 128 MiB or half of the volume, whichever is less. At full speed Badger was
+	// more, else 128 MiB, but at most half of what the directory can have. At full speed Badger was
 	// measured to write up to 72 MiB after its last commit, as much as one compaction takes. From
 	// a floor of 384 MiB on, compactions may take up to 224 MiB.
 	Floor int64
@@ -56,22 +58,22 @@ type GuardOptions struct {
 // space for what that work still writes. Once the floor and the reserve are free again, the guard
 // creates the reserve and accepts writes.
 type Guard struct {
-	dir       string
-	path      string
-	reserve   int64
-	minFree   int64 // the floor; see GuardOptions.Floor
-	loan      int64 // the part of the floor that may be lent; see loanOf
-	log       *slog.Logger
-	readSpace func(string) (uint64, uint64, error)
+	dir           string
+	path          string
+	reserve       int64
+	minFree       int64 // the highest floor; see GuardOptions.Floor
+	hasFixedFloor bool
+	log           *slog.Logger
+	readSpace     func(string) (uint64, uint64, error)
 
 	mu         sync.Mutex
-	hasReserve bool // the reserve exists
-	full       bool // the free space fell below the floor, and has not returned to floor and reserve since
+	hasReserve bool        // the reserve exists
+	full       atomic.Bool // the free space fell below the floor, and has not returned to floor and reserve since
 
-	fillsVolume bool      // the directory takes most of what is in use
-	measuredAt  time.Time // when that was measured
+	floor      floor
+	measuredAt time.Time // when that was measured
 
-	short bool // new files could not be created when that was last tried
+	short atomic.Bool // new files could not be created when that was last tried
 
 	shortageLog lasting.Condition // logs that files cannot be created
 	fullLog     lasting.Condition // logs that the disk is full
@@ -93,20 +95,18 @@ func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the free space of %q: %w", dir, err)
 	}
-	// Writes are refused when less than floor bytes are free. The defaults depend on the disk size.
-	floor := min(defaultFloor, int64(total/floorShare))
+	highest := min(defaultFloor, int64(total/floorShare))
 	if total >= largeVolume {
-		floor = largeFloor
+		highest = largeFloor
 	}
-	g.minFree = sizeOr(opts.Floor, floor)
-	if opts.Floor == 0 {
-		g.loan = loanOf(floor)
-	}
-	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare)))
+	g.minFree = sizeOr(opts.Floor, highest)
+	g.hasFixedFloor = opts.Floor != 0
+	share := int64(min(free, unlimited)) + UsageBelow(dir)
+	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare), max(share/reserveShare, leastReserve)))
 	if info, err := os.Stat(g.path); err == nil {
 		g.hasReserve = info.Size() > 0
 	}
-	g.ensureReserve(int64(free))
+	g.ensureReserve(int64(free) - g.floorLocked(free, total).bytes)
 	return g, nil
 }
 
@@ -131,7 +131,7 @@ func sizeOr(asked, standard int64) int64 {
 func (g *Guard) Check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.short {
+	if g.short.Load() {
 		if err := g.noteShortage(g.probe(probeFiles)); err != nil {
 			return err
 		}
@@ -142,20 +142,21 @@ func (g *Guard) Check() error {
 	}
 	free := int64(size)
 	floor := g.floorLocked(size, total)
-	switch {
-	case free < floor && !g.full:
-		g.full = true
+	needed := floor.bytes - floor.loan
+	switch wasFull := g.full.Load(); {
+	case free < needed && !wasFull:
+		g.full.Store(true)
 		g.deleteReserve()
-	case g.full && free >= floor+g.reserve:
-		g.full = false
+	case wasFull && free >= needed+g.reserve:
+		g.full.Store(false)
 	}
-	if g.full {
-		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", floor+g.reserve,
+	if g.full.Load() {
+		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", needed+g.reserve,
 			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
-		return g.refusal(free, floor+g.reserve)
+		return g.refusal(free, needed+g.reserve)
 	}
 	g.fullLog.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
-	g.ensureReserve(free)
+	g.ensureReserve(free - floor.bytes)
 	return nil
 }
 
@@ -175,7 +176,7 @@ func (g *Guard) refusal(free, need int64) error {
 		"and writes continue once there is enough free space", ErrFull, g.dir, free>>20, (need+1<<20-1)>>20)
 }
 
-// CheckLast returns an ErrFull if the need bytes that a closing store still writes to a new file do not fit on
+// CheckLast returns an ErrFull if the need bytes that a store writes as it opens or closes do not fit on
 // the disk. Unlike Check it keeps no space free, and deletes the reserve file if necessary. If the
 // free space is unknown, it allows the write.
 func (g *Guard) CheckLast(need int64) error {
@@ -200,8 +201,10 @@ func (g *Guard) CheckLast(need int64) error {
 // process, writing fillBytesPerSecond, needs to bring it down to the required minimum. The result
 // is between nextCheckMin and nextCheckMax.
 func (g *Guard) NextCheck() time.Duration {
-	free, _, err := g.readSpace(g.dir)
-	spare := int64(free) - g.minFree
+	free, total, err := g.readSpace(g.dir)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	spare := int64(free) - g.floorLocked(free, total).bytes
 	if err != nil || spare > int64(nextCheckMax/time.Second)*fillBytesPerSecond {
 		return nextCheckMax
 	}
@@ -211,12 +214,8 @@ func (g *Guard) NextCheck() time.Duration {
 // Reserve returns the size of the reserve.
 func (g *Guard) Reserve() int64 { return g.reserve }
 
-// Full reports whether the last Check refused writes.
-func (g *Guard) Full() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.full || g.short
-}
+// Full reports whether the last Check refused writes. It does not wait for the disk.
+func (g *Guard) Full() bool { return g.full.Load() || g.short.Load() }
 
 // Space returns how many bytes may still be written to the volume, and its size. Both are zero if
 // they are not known.
@@ -239,10 +238,9 @@ func (g *Guard) deleteReserve() {
 }
 
 // ensureReserve creates the reserve, a file that occupies space which can be freed when the disk is
-// full. It does nothing if the file exists, none is wanted, or less than minFree bytes would
-// remain.
-func (g *Guard) ensureReserve(free int64) {
-	if g.hasReserve || g.reserve == 0 || free < g.minFree+g.reserve {
+// full. It does nothing if the file exists, none is wanted, or it does not fit above the floor.
+func (g *Guard) ensureReserve(aboveFloor int64) {
+	if g.hasReserve || g.reserve == 0 || aboveFloor < g.reserve {
 		return
 	}
 	err := createReserve(g.path, g.reserve)

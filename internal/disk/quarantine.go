@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	quarantineName = "quarantine"
-	reasonName     = "WHY" // file that says why the others are there
-	quarantineKeep = 2
-	stampLayout    = "20060102T150405Z"
+	quarantineName  = "quarantine"
+	reasonName      = "WHY" // file that says why the others are there
+	dispensableName = "DISPENSABLE"
+	quarantineKeep  = 2
+	stampLayout     = "20060102T150405Z"
 )
 
 // Quarantine moves files of dir to quarantine/<time>/, next to a text that says why. It skips
@@ -93,4 +94,30 @@ func keepNewest(root string, keep int) error {
 		}
 	}
 	return nil
+}
+
+// MarkDispensable notes that a quarantine has nothing that other files lack, so that it may go when space is short.
+func MarkDispensable(quarantine string) error {
+	const text = "The log and the snapshots have all of this. Chronos removes it when it needs the room.\n"
+	return WriteDurably(filepath.Join(quarantine, dispensableName), []byte(text))
+}
+
+// Dispensable returns the paths of the quarantines in dir that MarkDispensable has marked.
+func Dispensable(dir string) (paths []string) {
+	root := filepath.Join(dir, quarantineName)
+	entries, _ := os.ReadDir(root) // most directories have none
+	for _, e := range entries {
+		if _, err := os.Stat(filepath.Join(root, e.Name(), dispensableName)); err == nil {
+			paths = append(paths, filepath.Join(root, e.Name()))
+		}
+	}
+	return paths
+}
+
+// RemoveDispensable removes these quarantines.
+func RemoveDispensable(dir string) (err error) {
+	for _, path := range Dispensable(dir) {
+		err = errors.Join(err, os.RemoveAll(path))
+	}
+	return err
 }

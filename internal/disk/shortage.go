@@ -96,8 +96,8 @@ func isShortage(err error) bool { return LacksDescriptors(err) || IsFull(err) }
 
 // noteShortage records and logs that a shortage holds, or with nil that it does not. It returns err.
 func (g *Guard) noteShortage(err error) error {
-	g.short = err != nil
-	if g.short {
+	g.short.Store(err != nil)
+	if err != nil {
 		g.shortageLog.Error(g.log, "chronos: cannot create files; refusing writes until that is possible again", "path", g.dir, "error", err,
 			"advice", "free file descriptors (ulimit -n) or inodes (df -i), as the error says")
 	} else {

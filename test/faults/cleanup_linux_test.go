@@ -53,6 +53,24 @@ func TestCleanupOnFullDisk(t *testing.T) {
 		t.Error(said)
 	}
 	c.kill()
+	for range 2 { // it starts and stops with less free space than the log of a memtable takes
+		if err := fill.fill(rng); err != nil {
+			t.Fatal(err)
+		}
+		info, err := os.Stat(fill.path)
+		if err == nil {
+			err = os.Truncate(fill.path, info.Size()-12<<20)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c = startCleanup(t, vol.dir)
+		c.says(t, "timed")
+		c.order(t, "stop")
+		if err := c.cmd.Wait(); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	if err := os.Remove(fill.path); err != nil {
 		t.Fatal(err)
@@ -152,6 +170,8 @@ func cleanupChild(t *testing.T, dir string) {
 			fmt.Println("other")
 		} else if armed.Swap(false) {
 			fmt.Println("deleted", os.Remove(filepath.Join(dir, "filler")))
+		} else if x.Job == "timed" {
+			fmt.Println("timed")
 		}
 		return nil
 	}
@@ -167,7 +187,7 @@ func cleanupChild(t *testing.T, dir string) {
 		{ID: "cleanup", Handler: "h", RunOnFullDisk: true, Overlap: chronos.OverlapAllowAll},
 		{ID: "timed", Handler: "h", RunOnFullDisk: true, Schedule: chronos.Every(time.Second)},
 	} {
-		if _, err := s.Put(ctx, job); err != nil {
+		if _, err := s.Put(ctx, job); err != nil && !errors.Is(err, chronos.ErrDiskFull) {
 			t.Fatal(err)
 		}
 	}

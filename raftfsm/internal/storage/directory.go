@@ -118,6 +118,7 @@ func Open(cfg Config) (*Directory, error) {
 	if err != nil {
 		return nil, errors.Join(err, r.release())
 	}
+	r.keepsState <- true
 	d := &Directory{
 		Node: r.nodeID, State: r.state, Log: r.logs, Snapshots: r.snaps, Guard: r.guard, lock: r.lock,
 		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waitedForLock, path: cfg.Dir, lastIndex: r.plan.lastIndex,

@@ -26,6 +26,9 @@ func (d *Directory) Measure() space.Files {
 	f.Copies += disk.Usage((&logDraft{dir: d.path}).path())
 	f.Buffers += disk.UsageBelow(filepath.Join(d.path, disk.ScratchDir))
 	d.snapshots().measure(&f)
+	for _, path := range disk.Dispensable(d.path) {
+		f.Older += disk.Usage(path)
+	}
 	pending := d.State.PendingBytes() // a flush may take their space at any moment
 	f.Spare = min(f.Spare, d.Guard.Spare()) - pending
 	f.Buffers += pending
@@ -59,7 +62,7 @@ func (s *snapshotStore) contentPath(m *raft.SnapshotMeta) string {
 	return filepath.Join(s.dir, m.ID, snapshotContent)
 }
 
-// DropOlderSnapshots removes all snapshots but the newest.
+// DropOlderSnapshots removes all snapshots but the newest, and the dispensable quarantines.
 func (d *Directory) DropOlderSnapshots() error {
 	if err := d.State.Displaced(); err != nil {
 		return err
@@ -69,8 +72,11 @@ func (d *Directory) DropOlderSnapshots() error {
 
 var errNewestUnusable = errors.New("the newest snapshot cannot be used")
 
-// dropOlder removes all snapshots but the newest, unless Raft would use another.
+// dropOlder removes all snapshots but the newest, unless Raft would use another. The dispensable quarantines go first.
 func (s *snapshotStore) dropOlder() error {
+	if err := disk.RemoveDispensable(filepath.Dir(s.dir)); err != nil {
+		return err
+	}
 	all, err := s.quietFiles.List()
 	if err != nil || len(all) < 2 {
 		return err

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +33,7 @@ type recovery struct {
 	logs          *LogStore
 	contents      *logContents // of logs, when it was opened
 	state         *store.Store
+	keepsState    chan bool // tells the store's report of damage whether it still matters
 
 	evidence evidence
 	conf     raft.Configuration // the newest that a file has
@@ -91,14 +93,18 @@ func (r *recovery) lockDir() (err error) {
 	return nil
 }
 
-// openDiskGuard creates the guard that measures the free space of the disk. It fails if the disk is full.
+// smallFiles is more than a start writes beside the log and the state.
+const smallFiles = 1 << 20
+
+// openDiskGuard creates the guard that measures the free space of the disk. A full disk ends the start only if the
+// files need a repair, or the store has no room to open.
 func (r *recovery) openDiskGuard() (err error) {
 	r.cfg.Guard.Logger = cmp.Or(r.cfg.Guard.Logger, r.log)
 	if r.guard, err = store.NewGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
 		return err
 	}
 	r.freeSpace()
-	if err := r.guard.Check(); err != nil {
+	if err := r.guard.Check(); err != nil && r.guard.CheckLast(smallFiles) != nil {
 		return err
 	}
 	return r.guard.CheckNewFiles() // a file that cannot be opened would look damaged
@@ -298,9 +304,19 @@ func (r *recovery) logHasOtherTerm(index, term uint64) bool {
 }
 
 // openState opens the store in state/, or creates an empty one.
+// Damage that the store finds in the background counts only once it is certain that this store stays.
 func (r *recovery) openState() (err error) {
+	decision := make(chan bool, 1)
+	r.keepsState = decision
+	isKept := sync.OnceValue(func() bool { return <-decision })
+	report := r.cfg.OnCorrupt
+	onCorrupt := func(err error) {
+		if isKept() && report != nil {
+			report(err)
+		}
+	}
 	r.state, err = store.Open(store.Options{
-		Dir: r.cfg.Dir, Logger: r.log, Guard: r.guard, OnCorrupt: r.cfg.OnCorrupt, OnFailed: r.cfg.OnFailed, Busy: r.cfg.Busy,
+		Dir: r.cfg.Dir, Logger: r.log, Guard: r.guard, OnCorrupt: onCorrupt, OnFailed: r.cfg.OnFailed, Busy: r.cfg.Busy,
 		NoSync: r.cfg.NoSync, NoCompaction: r.cfg.NoCompaction, HoldBackAlways: r.cfg.HoldBackAlways,
 	})
 	return err

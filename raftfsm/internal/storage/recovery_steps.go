@@ -18,6 +18,11 @@ import (
 // raft.db comes last, because it completes the directory.
 func (r *recovery) carryOutPlan() error {
 	p := r.plan
+	if writesFiles := p.whyQuarantineState != "" || p.restore || p.newLog || p.needsSnapshotOfState; writesFiles {
+		if err := r.guard.Check(); err != nil {
+			return err
+		}
+	}
 	if p.whyQuarantineState != "" {
 		if err := r.replaceState(p.whyQuarantineState); err != nil {
 			return err
@@ -48,7 +53,22 @@ func (r *recovery) replaceState(why string) error {
 	}
 	r.log.Warn("chronos: moved state to quarantine; rebuilding it from snapshot and log", "moved_to", to, "reason", why,
 		"advice", "unless a crash explains this, check whether the disk is failing")
+	r.earlierStarts.rebuildReason = "" // or a start that fails later would condemn the new state
+	isOnlyDamaged := r.evidence.state.err != nil || (r.evidence.state.suspectedDamage != "" && !r.evidence.state.termDiffersFromLog)
+	if isOnlyDamaged && !r.cfg.AcceptLostWrites {
+		if err := r.offerRoomOf(to); err != nil {
+			return err
+		}
+	}
 	return r.openState()
+}
+
+// offerRoomOf marks a quarantined state as dispensable, and removes it at once if the rebuild may need its room.
+func (r *recovery) offerRoomOf(quarantined string) error {
+	if err := disk.MarkDispensable(filepath.Dir(quarantined)); err != nil || r.guard.Spare() > 2*disk.Usage(quarantined) {
+		return err
+	}
+	return disk.RemoveDispensable(r.cfg.Dir)
 }
 
 // closeState closes the store, if it is open.
@@ -58,6 +78,7 @@ func (r *recovery) closeState() error {
 	}
 	state := r.state
 	r.state = nil
+	r.keepsState <- false
 	return state.Close()
 }
 

@@ -1823,8 +1823,10 @@ type Schedule struct {
 	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                        // when the job was last declared again after it had been retired with such schedules
 	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"`   // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
 	RunsRepairedUntil int64  `protobuf:"varint,261,opt,name=runs_repaired_until,json=runsRepairedUntil,proto3" json:"runs_repaired_until,omitempty"` // while the newest success of a scheduled job is no plain run: the last that was one, or the job's creation
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// From feature level 8 on.
+	BareKeys      uint64 `protobuf:"varint,270,opt,name=bare_keys,json=bareKeys,proto3" json:"bare_keys,omitempty"` // in bare/{job}/
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -2277,6 +2279,13 @@ func (x *Schedule) GetRunsRepairedUntil() int64 {
 	return 0
 }
 
+func (x *Schedule) GetBareKeys() uint64 {
+	if x != nil {
+		return x.BareKeys
+	}
+	return 0
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2707,6 +2716,7 @@ type Execution struct {
 	DismissedBy        string `protobuf:"bytes,260,opt,name=dismissed_by,json=dismissedBy,proto3" json:"dismissed_by,omitempty"`
 	// From feature level 8 on.
 	LossesInRow   int32 `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
+	OutputShed    bool  `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3390,6 +3400,13 @@ func (x *Execution) GetLossesInRow() int32 {
 		return x.LossesInRow
 	}
 	return 0
+}
+
+func (x *Execution) GetOutputShed() bool {
+	if x != nil {
+		return x.OutputShed
+	}
+	return false
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -6764,14 +6781,15 @@ type Session struct {
 	Capacity      int64                  `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"` // 0: it receives no attempts
 	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
 	Features      uint32                 `protobuf:"varint,5,opt,name=features,proto3" json:"features,omitempty"`
-	Expired       bool                   `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"` // its lease has expired: its attempts were recovered, and it must return as a new incarnation
-	Addr          string                 `protobuf:"bytes,7,opt,name=addr,proto3" json:"addr,omitempty"`        // its address at that time
-	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`       // unschedulable: it missed lease renewals, and receives no new attempts until the next one
-	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`    // sorted by key; from feature level 2 on
-	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"` // handlers whose last attempts here have failed; from feature level 5 on
-	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`   // from feature level 7 on
-	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`    // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
-	Trial         *Trial                 `protobuf:"bytes,13,opt,name=trial,proto3" json:"trial,omitempty"`     // from feature level 7 on
+	Expired       bool                   `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`                    // its lease has expired: its attempts were recovered, and it must return as a new incarnation
+	Addr          string                 `protobuf:"bytes,7,opt,name=addr,proto3" json:"addr,omitempty"`                           // its address at that time
+	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`                          // unschedulable: it missed lease renewals, and receives no new attempts until the next one
+	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`                       // sorted by key; from feature level 2 on
+	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"`                    // handlers whose last attempts here have failed; from feature level 5 on
+	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`                      // from feature level 7 on
+	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`                       // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
+	Trial         *Trial                 `protobuf:"bytes,13,opt,name=trial,proto3" json:"trial,omitempty"`                        // from feature level 7 on
+	DiskFull      bool                   `protobuf:"varint,14,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // it gets only attempts that no other node can run; from feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6895,6 +6913,13 @@ func (x *Session) GetTrial() *Trial {
 		return x.Trial
 	}
 	return nil
+}
+
+func (x *Session) GetDiskFull() bool {
+	if x != nil {
+		return x.DiskFull
+	}
+	return false
 }
 
 // Trial counts the attempts of suspects that a node runs. A suspect is an execution that may be what ends its nodes.
@@ -7978,6 +8003,91 @@ func (x *Loading) GetStagedTo() []byte {
 	return nil
 }
 
+// BareKey is an idempotency key that has outlived the record of its success. From feature level 8 on.
+type BareKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // of the key
+	EndedAt       int64                  `protobuf:"varint,2,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	Execution     string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"`
+	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	GroupHash     []byte                 `protobuf:"bytes,5,opt,name=group_hash,json=groupHash,proto3" json:"group_hash,omitempty"` // for an erasure
+	HadOutput     bool                   `protobuf:"varint,6,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BareKey) Reset() {
+	*x = BareKey{}
+	mi := &file_store_record_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BareKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BareKey) ProtoMessage() {}
+
+func (x *BareKey) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
+func (*BareKey) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *BareKey) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *BareKey) GetEndedAt() int64 {
+	if x != nil {
+		return x.EndedAt
+	}
+	return 0
+}
+
+func (x *BareKey) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *BareKey) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *BareKey) GetGroupHash() []byte {
+	if x != nil {
+		return x.GroupHash
+	}
+	return nil
+}
+
+func (x *BareKey) GetHadOutput() bool {
+	if x != nil {
+		return x.HadOutput
+	}
+	return false
+}
+
 var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
@@ -8107,7 +8217,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xa2\x11\n" +
+	"definition\"\xc0\x11\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8183,7 +8293,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\vreturned_at\x18\xf3\x01 \x01(\x03R\n" +
 	"returnedAt\x12.\n" +
 	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailures\x12/\n" +
-	"\x13runs_repaired_until\x18\x85\x02 \x01(\x03R\x11runsRepairedUntilJ\x04\bF\x10G\"\xb6\x03\n" +
+	"\x13runs_repaired_until\x18\x85\x02 \x01(\x03R\x11runsRepairedUntil\x12\x1c\n" +
+	"\tbare_keys\x18\x8e\x02 \x01(\x04R\bbareKeysJ\x04\bF\x10G\"\xb6\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8218,7 +8329,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xe5\x18\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x87\x19\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8334,7 +8445,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\x12\x1c\n" +
 	"\tdismissed\x18Y \x01(\bR\tdismissed\x12\"\n" +
 	"\fdismissed_by\x18\x84\x02 \x01(\tR\vdismissedBy\x12#\n" +
-	"\rlosses_in_row\x18\x8e\x02 \x01(\x05R\vlossesInRow\"5\n" +
+	"\rlosses_in_row\x18\x8e\x02 \x01(\x05R\vlossesInRow\x12 \n" +
+	"\voutput_shed\x18\x8f\x02 \x01(\bR\n" +
+	"outputShed\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -8618,7 +8731,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\x12\x18\n" +
 	"\astandby\x18\\ \x01(\bR\astandby\x12\x12\n" +
 	"\x04slot\x18] \x01(\tR\x04slot\x12\"\n" +
-	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\xb0\x03\n" +
+	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\xcd\x03\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -8633,7 +8746,8 @@ const file_store_record_proto_rawDesc = "" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
 	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
-	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xe7\x01\n" +
+	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\x12\x1b\n" +
+	"\tdisk_full\x18\x0e \x01(\bR\bdiskFull\"\xe7\x01\n" +
 	"\x05Trial\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
@@ -8723,7 +8837,18 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"removed_to\x18\a \x01(\fR\tremovedTo\x12\x16\n" +
 	"\x06blocks\x18\b \x01(\x04R\x06blocks\x12\x1b\n" +
-	"\tstaged_to\x18\t \x01(\fR\bstagedTo*@\n" +
+	"\tstaged_to\x18\t \x01(\fR\bstagedTo\"\xb4\x01\n" +
+	"\aBareKey\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x19\n" +
+	"\bended_at\x18\x02 \x01(\x03R\aendedAt\x12\x1c\n" +
+	"\texecution\x18\x03 \x01(\tR\texecution\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x04 \x01(\x04R\n" +
+	"generation\x12\x1d\n" +
+	"\n" +
+	"group_hash\x18\x05 \x01(\fR\tgroupHash\x12\x1d\n" +
+	"\n" +
+	"had_output\x18\x06 \x01(\bR\thadOutput*@\n" +
 	"\x06Ending\x12\x12\n" +
 	"\x0eENDING_SUCCESS\x10\x00\x12\x12\n" +
 	"\x0eENDING_FAILURE\x10\x01\x12\x0e\n" +
@@ -8843,7 +8968,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -8929,6 +9054,7 @@ var file_store_record_proto_goTypes = []any{
 	(*Restored)(nil),      // 81: chronos.store.v1.Restored
 	(*Opaque)(nil),        // 82: chronos.store.v1.Opaque
 	(*Loading)(nil),       // 83: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 84: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -9010,7 +9136,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
