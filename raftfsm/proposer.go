@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,6 +77,8 @@ const (
 	pendingInRaftMax = 4 * workers
 	retryMin         = 5 * time.Millisecond
 	retryMax         = 250 * time.Millisecond
+	// leaderlessClose is how long a proposer that closes waits for a leader. The other voters may have closed, too.
+	leaderlessClose = 750 * time.Millisecond
 	// diskPollInterval is how often the disk is checked while an entry waits. If it is full, the
 	// callers get an error.
 	diskPollInterval = 100 * time.Millisecond
@@ -192,10 +195,8 @@ func (p *proposer) freeRoomOf(r *request) {
 // machine has stopped, or the disk is full. While the disk is full, each request checks again
 // whether there is free space.
 func (p *proposer) whyRefused(r *request) error {
-	select {
-	case <-p.closing:
+	if p.isClosing() {
 		return ErrClosed
-	default:
 	}
 	if err := p.fsm.stopped(); err != nil {
 		return stoppedBy(err)
@@ -207,6 +208,15 @@ func (p *proposer) whyRefused(r *request) error {
 		return err
 	}
 	return nil
+}
+
+func (p *proposer) isClosing() bool {
+	select {
+	case <-p.closing:
+		return true
+	default:
+		return false
+	}
 }
 
 // usesReserve reports whether a request is carried out although the disk is full.
@@ -249,11 +259,9 @@ func (p *proposer) commitBatches() {
 		}
 		// A select picks any case that is ready, so pack may return a batch although the proposer
 		// closes. If it were proposed, its callers could get ErrUncertain instead of a plain ErrClosed.
-		select {
-		case <-p.closing:
+		if p.isClosing() {
 			refuse(batch, ErrClosed)
 			return
-		default:
 		}
 		p.commit(batch)
 	}
@@ -293,6 +301,9 @@ func (p *proposer) commit(batch []*request) {
 			leaderlessSince = time.Now()
 		} else if time.Since(leaderlessSince) >= p.leaderTimeout {
 			refuse(batch, fmt.Errorf("%w for %v: %w", ErrNoLeader, p.leaderTimeout, err))
+			return
+		} else if time.Since(leaderlessSince) >= leaderlessClose && p.isClosing() {
+			refuse(batch, ErrClosed)
 			return
 		}
 		select {
@@ -369,7 +380,8 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout())
 	defer cancel()
 	diskFull := make(chan error, 1)
-	p.tasks.Go(func() { p.cancelOnFullDiskOrAbort(ctx, cancel, mayUseDiskReserve, diskFull) })
+	callers := slices.Clone(batch) // commit reuses batch
+	p.tasks.Go(func() { p.cancelIfInVain(ctx, cancel, callers, mayUseDiskReserve, diskFull) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
@@ -392,16 +404,19 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	return results, nil
 }
 
-// cancelOnFullDiskOrAbort ends a follower's wait for a batch that it has sent to the leader, if the
-// proposer aborts or a full disk keeps this node from applying it. The disk's error goes to diskFull. A
-// batch that may use reserved space ignores a full disk.
-func (p *proposer) cancelOnFullDiskOrAbort(ctx context.Context, cancel context.CancelFunc, mayUseDiskReserve bool, diskFull chan<- error) {
+// cancelIfInVain ends a follower's wait for a batch that it has sent to the leader, if the proposer aborts, if it
+// closes and no caller waits any more, or if a full disk keeps this node from applying the batch. The disk's error
+// goes to diskFull. A batch that may use reserved space ignores a full disk.
+func (p *proposer) cancelIfInVain(ctx context.Context, cancel context.CancelFunc, batch []*request, mayUseDiskReserve bool, diskFull chan<- error) {
 	defer cancel()
 	ticker := time.NewTicker(diskPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
+			if batch = stillWanted(batch); len(batch) == 0 && p.isClosing() {
+				return
+			}
 			if err := p.checkSpace(); err != nil && !mayUseDiskReserve {
 				diskFull <- err
 				return
