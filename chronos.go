@@ -288,6 +288,7 @@ func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 // open does the work of NewContext.
 func open(ctx context.Context, options Options) (*Scheduler, error) {
 	leaseIsSet := options.Cluster != nil && options.Cluster.Lease != 0
+	retentionIsSet := options.Retention.Age != 0 || options.Retention.Count != 0
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
@@ -300,6 +301,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	s.makeParts()
 	s.storeLock = s.newStoreLock()
 	cfg := s.nodeConfig()
+	cfg.KeepHistory = retentionIsSet
 	cfg.OnNoLeader = func(n *raftfsm.Node) {
 		s.node = n
 		s.backUpFailedStart()

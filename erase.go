@@ -52,6 +52,9 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if err = e.begin(ctx, &raftfsm.BeginErasure{}); err == nil {
 		err = e.removeExecutions(ctx, q)
 	}
+	if err == nil { // after the executions, which may be shed meanwhile
+		err = e.removeFound(ctx, group, ledger.BareKeyErasures)
+	}
 	if err == nil { // only now, so that the group's line does not start meanwhile
 		err = e.removeGroupPauses(ctx, group)
 	}
@@ -172,7 +175,7 @@ func (e *erasure) removeOfJob(ctx context.Context, q Query) error {
 // another caller keeps triggering.
 func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 	for {
-		if err := e.removeSchedules(ctx, q.Group); err != nil {
+		if err := e.removeFound(ctx, q.Group, groupschedules.Erasures); err != nil {
 			return err
 		}
 		found, err := e.list(ctx, q)
@@ -192,17 +195,17 @@ func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 	}
 }
 
-// removeSchedules removes the schedules of a group in all jobs.
-func (e *erasure) removeSchedules(ctx context.Context, group string) error {
-	var schedules []*raftfsm.Erase
+// removeFound removes what find lists of a group in all jobs.
+func (e *erasure) removeFound(ctx context.Context, group string, find func(*store.Reader, string) ([]*raftfsm.Erase, error)) error {
+	var found []*raftfsm.Erase
 	err := e.s.view(func(r *store.Reader) (err error) {
-		schedules, err = groupschedules.Erasures(r, group)
+		found, err = find(r, group)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return e.commitAll(ctx, schedules)
+	return e.commitAll(ctx, found)
 }
 
 // An erasureList has the executions that an erasure has found.

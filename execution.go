@@ -1,7 +1,9 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -62,7 +64,7 @@ type Execution struct {
 
 	Payload         []byte // only inside a handler
 	Output          []byte // of the last attempt, when the execution has ended or a stop interrupted the attempt
-	OutputTruncated bool
+	OutputTruncated bool   // it was longer than Options.MaxOutput, or the disk has needed its room
 	Error           string // of the newest attempt
 
 	// Progress is the newest report that an attempt has made with the function [Progress].
@@ -404,7 +406,8 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 //
 // If ctx ends first, Wait returns the context's error, and the execution as it last read it, which is zero if
 // ctx had ended before the call. The execution goes on, and Scheduler.Execution reads it later. A busy job
-// may prune a result within a minute, unless its item has a TriggerRequest.Key.
+// may prune a result within a minute, unless its item has a TriggerRequest.Key. If the disk has needed the room of such
+// a success (see [Retention]), Wait still returns its Status, with OutputTruncated in place of an output.
 //
 // Wait learns of an end at once, on any node. On a busy scheduler, Executions and Events may show a success
 // that nothing waits for up to 20 ms later.
@@ -418,6 +421,9 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	for {
 		ended := s.hub.waiting.add(id) // before the read, so that no end is missed
 		x, err := s.Execution(ctx, id)
+		if errors.Is(err, ErrNotFound) {
+			x, err = s.shedExecution(id, "")
+		}
 		if err != nil || x.Final() {
 			s.hub.waiting.remove(id, ended)
 			return x, err
@@ -436,6 +442,21 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 		s.hub.waiting.remove(id, ended)
 		return x, err
 	}
+}
+
+// shedExecution returns what is left of a success whose key has outlived its record, and ErrNotFound for any other ID.
+// The key saves a search, and may be "".
+func (s *Scheduler) shedExecution(id, key string) (Execution, error) {
+	job, exec, _ := store.SplitID(id)
+	var x *store.Execution
+	err := s.view(func(r *store.Reader) (err error) {
+		x, err = ledger.ShedSuccess(r, job, exec, key)
+		return err
+	})
+	if x == nil {
+		return Execution{}, cmp.Or(err, noExecution(id))
+	}
+	return executionFrom(job, exec, x, s.now()), nil
 }
 
 // splitExecution splits the public ID of an execution into its job and its key within that job.

@@ -85,7 +85,7 @@ type Subject struct {
 // call continues from there; Chronos then makes a call each minute by itself. So 100,000 harmless pauses can delay a
 // finding by an hour, but cannot hide it.
 //
-// In a cluster, each node reports only its own disk, backups and stuck handlers. Only the leader reports "crowd" and
+// In a cluster, each node reports only its own backups and stuck handlers. Only the leader reports "crowd" and
 // the jobs that cannot be scheduled.
 func (s *Scheduler) Findings(ctx context.Context) ([]Finding, error) {
 	if err := s.begin(ctx); err != nil {
@@ -113,6 +113,7 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.DiskFull = raft.DiskFull
 	n.DiskFree = raft.DiskFree
 	n.DiskTotal = raft.DiskTotal
+	n.Room = s.node.RoomUse()
 	n.Warnings = s.node.Warnings()
 	n.Stuck = s.dispatcher.Stuck()
 	n.Behind = s.planner.Behind()
@@ -140,7 +141,11 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.OutOfTouch = !s.ready(raft, members) && !raft.DiskFull && !n.BackupTaken && !s.closeCalled.Load()
 	for _, m := range s.members(sessions, members) {
 		if !m.Removed {
-			n.Members = append(n.Members, findings.Member{Name: m.Node, Expired: m.Expired, Held: m.Held, Differs: m.Differs, Delay: m.Delay})
+			heard := members[m.Node]
+			n.Members = append(n.Members, findings.Member{
+				Name: m.Node, Expired: m.Expired, Held: m.Held, Differs: m.Differs, Delay: m.Delay,
+				DiskFull: heard.DiskFull, DiskFree: heard.DiskFree, DiskTotal: heard.DiskTotal,
+			})
 		}
 	}
 	return n

@@ -405,7 +405,7 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 			return err
 		}
 		x, err := r.Execution(job, key)
-		if x != nil && x.Generation == c.attempt.Generation {
+		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed {
 			out = successFrom(job, key, x)
 		}
 		return err
@@ -426,7 +426,9 @@ func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBe
 			case read == ledger.PageSize:
 				nextBefore = lastKey
 			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node):
-				found = successFrom(job, key, x)
+				if !x.OutputShed { // or it counts as removed: a handler must not continue from an empty cursor
+					found = successFrom(job, key, x)
+				}
 			default:
 				read++
 				lastKey = key

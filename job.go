@@ -323,6 +323,9 @@ type Retry struct {
 //
 // Count does not apply to triggers with a Key, nor to unsuccessful ones with their own payload or a
 // Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its trigger for 15 minutes.
+//
+// If neither the job nor Options.Retention sets Age or Count, old successes go earlier when the disk needs their room:
+// first their outputs and logs, then their records (docs/limits.md#disk-space). Their keys still last for the whole Age.
 type Retention struct {
 	Age   time.Duration // counted from an execution's end
 	Count int

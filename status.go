@@ -352,17 +352,19 @@ const (
 	// for lack of free space, or because quarantine/ has a copy. It tries again every 20 minutes.
 	// A single process can have this warning, too.
 	WarningNotPurged WarningKind = "not_purged"
-	// WarningNoRoom means that new items and jobs get ErrDiskFull, because the state is as large as the disk allows.
-	// The backlog runs, and repairs work. Nodes names the node with the least room. A single process can have this
-	// warning, too.
+	// WarningNoRoom means that new items and jobs get ErrDiskFull, because the state is as large as the disk allows, even
+	// without the history that can be dropped. Schedules and the backlog run, and repairs work. Nodes names the node whose
+	// disk sets the limit. A single process can have this warning, too.
 	//
-	// Define, Func, Declare, jobs with RunOnFullDisk and a repeated trigger with a stored key still work. If the state
-	// grows further, a failed attempt keeps only 40 bytes of its error, followed by "[cut: disk full]", and no stack,
-	// log or output. Its execution keeps only its first and its newest attempt.
+	// Define, Func, Declare, jobs with RunOnFullDisk and a repeated trigger with a stored key still work. The handlers of
+	// items may pass the limit by a third.
 	//
-	// At two fifths of the room (docs/limits.md#disk-space), a success waits if its output exceeds both 512 bytes and
-	// its payload. At 45%, so does the failure of an item below 8 KiB. A waiting result keeps its slot; if other work
-	// needs the slot, cancel the job's executions.
+	// Toward two fifths of the room (docs/limits.md#disk-space), a failed attempt keeps only 40 bytes of its error,
+	// followed by "[cut: disk full]", and no stack, log or output. Its execution keeps only its first and its newest
+	// attempt. Beyond two fifths, the success of an item waits if its output exceeds both 512 bytes and its payload.
+	//
+	// At three quarters, schedules wait, and so does the failure of an item below 8 KiB. Checkpoints and edits are refused,
+	// except edits of Retention. A waiting result keeps its slot; if other work needs the slot, cancel the job's executions.
 	//
 	// On such a disk, a node keeps one snapshot instead of two, or for a time none. Without a snapshot, it cannot bring
 	// a lagging member up to date; enlarge the volume if the quorum needs that member.

@@ -116,9 +116,20 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	x := s.executionAfter(id, o.Res)
+	x := s.triggered(id, o)
 	x.Duplicate = isDuplicate(o)
 	return x, nil
+}
+
+// triggered is executionAfter for a trigger, whose key may have outlived its execution.
+func (s *Scheduler) triggered(job string, o commit.Outcome) Execution {
+	x := s.executionAfter(job, o.Res)
+	if x.Status == StatusSucceeded && x.EndedAt.IsZero() {
+		if shed, err := s.shedExecution(x.ID, o.Cmd.GetTrigger().GetKey()); err == nil {
+			return shed
+		}
+	}
+	return x
 }
 
 // isDuplicate reports whether Key or Unique has led to the execution of an earlier call. A
@@ -433,7 +444,7 @@ func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []comm
 			out = append(out, x)
 			continue
 		case records[i] == nil:
-			x = s.executionAfter(job, o.Res)
+			x = s.triggered(job, o)
 		default:
 			x = executionFrom(job, o.Res.Execution, records[i], now)
 		}

@@ -56,10 +56,15 @@ func awaitExecution(c *call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.sched().Wait(ctx, c.id); err != nil && ctx.Err() == nil {
+	x, err := c.sched().Wait(ctx, c.id)
+	if err != nil && ctx.Err() == nil {
 		return err
 	}
-	return getExecution(c)
+	err = getExecution(c)
+	if errors.Is(err, chronos.ErrNotFound) && x.Status == chronos.StatusSucceeded { // its key has outlived its record
+		return c.send(showExecution(x, true))
+	}
+	return err
 }
 
 // waitAfterTrigger returns how long a trigger's request waits for the result. It refuses a waiting caller who may not read
@@ -90,6 +95,9 @@ func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chro
 	ctx, stop := c.beginWait(wait)
 	defer stop()
 	for i, x := range stored {
+		if x.Final() && len(stored) > 1 {
+			continue
+		}
 		now, err := c.sched().Wait(ctx, x.ID)
 		if err != nil {
 			now, err = c.sched().Execution(c.ctx, x.ID)

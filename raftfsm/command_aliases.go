@@ -194,6 +194,7 @@ type (
 	Command_ScheduleGroup   = command.Command_ScheduleGroup
 	Command_UnscheduleGroup = command.Command_UnscheduleGroup
 	Erase_GroupSchedule     = command.Erase_GroupSchedule
+	Erase_BareKey           = command.Erase_BareKey
 )
 
 // Code says whether a command was carried out, and if not, why.

@@ -47,6 +47,8 @@ type Config struct {
 	// its end, its other entries are kept as well. Set it for one start only, and only if a person
 	// has decided to.
 	TrustView bool
+	// KeepHistory lets the node refuse new work where it would otherwise shed old successes and events.
+	KeepHistory bool
 
 	// Cluster makes the node a member of a cluster, and requires ID. If it is nil, the node is
 	// alone.

@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -35,7 +33,12 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 	if from == FromProgram || !slices.ContainsFunc(cmds, carriesData) {
 		return n.Propose(ctx, cmds)
 	}
-	if err := n.waitWhile(ctx, func() bool { return n.space.reading.Load().counting }); err != nil {
+	var r spaceReading
+	err := n.waitWhile(ctx, func() bool {
+		r = n.currentReading()
+		return r.undecided && n.refusesAny(cmds, r.isFull)
+	})
+	if err != nil {
 		return nil, err
 	}
 	var size int64
@@ -44,49 +47,48 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 	}
 	underWay := n.space.admitted.Add(size)
 	defer n.space.admitted.Add(-size)
-	if err := n.checkRoomFor(from, cmds, underWay); err != nil {
-		return nil, err
+	if !r.takes(from, underWay) && n.refusesAny(cmds, r.isFull) {
+		return nil, r.refusal(underWay)
 	}
 	return n.Propose(ctx, cmds)
 }
 
-// checkRoomFor returns an error if the state has no room for one of the commands. underWay is their size, and that of the
-// other calls that the state does not have yet.
-func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error {
+// currentReading returns the last reading with the present size of the state. It measures again if that size has
+// crossed the limit, so that the answer to a call and the status agree.
+func (n *Node) currentReading() spaceReading {
 	r := *n.space.reading.Load()
-	live, _ := n.st.LiveBytes()
-	r.state.Bytes = live
-	isFull := r.room > 0 && r.state.Pressure(r.room, r.pressure) > space.None
-	if wasFull := r.pressure > space.None; isFull != wasFull { // so that the answer and the status are both current
-		n.measureNow()
-		r = *n.space.reading.Load()
+	r.state.Bytes, _ = n.st.LiveBytes()
+	r.state.History = r.survey.historyIn(r.state.Bytes)
+	if r.room == 0 || r.undecided || r.state.Refuses(r.room, r.refuses) == r.refuses {
+		return r
 	}
-	if from == FromHandler && r.pressure < space.NoGrowth && r.state.TakesFromHandler(underWay, r.room) {
-		return nil
-	}
-	if r.pressure == space.None && r.room > 0 && !r.state.Takes(underWay, r.room) {
-		r.pressure = space.NoNewWork
-		r.state.Bytes += underWay
-	}
-	if r.pressure == space.None {
-		return nil
-	}
-	return n.st.View(func(state *store.Reader) error {
-		for _, c := range cmds {
-			refused, err := isRefused(state, c, r.pressure)
-			if err != nil {
-				return err
-			}
-			if refused {
-				return r.refusal()
-			}
-		}
-		return nil
-	})
+	n.measureNow()
+	return *n.space.reading.Load()
 }
 
-// isRefused reports whether a command is refused under a pressure above space.None.
-func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, error) {
+// takes reports whether the state has room for the calls that are under way, which have so many bytes.
+func (r *spaceReading) takes(from Source, bytes int64) bool {
+	switch {
+	case r.isFull:
+		return false
+	case r.room == 0, from == FromHandler && r.state.TakesFromHandler(bytes, r.room):
+		return true
+	}
+	return !r.refuses && r.state.Takes(bytes, r.room)
+}
+
+// refusesAny reports whether a state without room for new work refuses one of the commands.
+func (n *Node) refusesAny(cmds []*Command, isFull bool) (refused bool) {
+	err := n.st.View(func(state *store.Reader) (err error) {
+		for i := 0; i < len(cmds) && !refused && err == nil; i++ {
+			refused, err = isRefused(state, cmds[i], isFull)
+		}
+		return err
+	})
+	return refused && err == nil // the state machine reports a state that cannot be read
+}
+
+func isRefused(state *store.Reader, c *Command, isFull bool) (bool, error) {
 	if share, err := reserveShareOf(state, c); share == wholeReserve || err != nil { // a job with RunOnFullDisk
 		return false, err
 	}
@@ -98,38 +100,41 @@ func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, 
 			return true, nil
 		}
 		first, err := state.TriggerKey(b.Trigger.Job, b.Trigger.Key) // a repeated call must learn that it has succeeded
-		return first == nil, err
+		if first != nil || err != nil {
+			return false, err
+		}
+		bare, err := state.BareKey(b.Trigger.Job, store.BareHash(b.Trigger.Key))
+		return bare == nil, err
 	case *Command_Put:
 		job, err := state.Job(b.Put.Job)
 		if job == nil || job.Deleted {
 			return true, err
 		}
-		return pressure >= space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
+		return isFull && onlyAddsVersion(job.Definition, b.Put.Definition), nil
 	case *Command_ScheduleGroup:
 		old, err := state.GroupSchedule(b.ScheduleGroup.Job, b.ScheduleGroup.Group)
-		return old == nil || (pressure >= space.NoGrowth && len(b.ScheduleGroup.Payload) > int(old.PayloadSize)), err
+		return old == nil || (isFull && len(b.ScheduleGroup.Payload) > int(old.PayloadSize)), err
 	case *Command_Finish:
-		return mustResultWait(state, b.Finish, pressure)
+		return mustResultWait(state, b.Finish, isFull)
 	}
-	return pressure >= space.NoGrowth && carriesData(c), nil
+	return isFull && carriesData(c), nil
 }
 
-// mustResultWait reports whether a result would make its execution grow by more than the pressure allows.
-func mustResultWait(state *store.Reader, f *Finish, pressure space.Pressure) (bool, error) {
+// mustResultWait reports whether a result would make its execution grow by more than the disk allows.
+func mustResultWait(state *store.Reader, f *Finish, isFull bool) (bool, error) {
 	const (
 		smallOutput  = 512     // each execution has room for it
 		largePayload = 8 << 10 // beside it, a failure hardly counts
 	)
-	if pressure < space.NoGrowth {
-		return false, nil
-	}
-	if x, err := state.Execution(f.Job, f.Execution); x.GetCancel() || err != nil { // a cancellation has to free its slot
+	x, err := state.Execution(f.Job, f.Execution)
+	keepsSchedule := x.GetOrigin() == store.Origin_ORIGIN_SCHEDULE && !isFull
+	if keepsSchedule || x.GetCancel() || err != nil { // a cancellation has to free its slot
 		return false, err
 	}
 	payload, err := state.Payload(f.Job, f.Execution)
 	size := len(payload.GetData())
 	if f.Status == store.Status_STATUS_FAILED || f.Status == store.Status_STATUS_TIMED_OUT {
-		return pressure == space.NoFailures && size < largePayload, err
+		return isFull && size < largePayload, err
 	}
 	return len(f.Output) > max(size, smallOutput), err
 }
@@ -153,17 +158,17 @@ func carriesData(c *Command) bool {
 // that could not fail would never get to succeed. The output of a success is never cut. Results that do not fit
 // are returned as later, and all other commands as now.
 func (n *Node) FitResults(cmds []*Command) (now, later []*Command) {
-	pressure := n.space.reading.Load().pressure
-	if pressure < space.ShortFailures {
+	r := n.space.reading.Load()
+	if !r.cutsFailures() && !r.holdsResults() {
 		return cmds, nil
 	}
 	for _, c := range cmds {
 		f := c.GetFinish()
-		if f != nil && (f.Status != store.Status_STATUS_SUCCEEDED || pressure >= space.NoGrowth) {
+		if f != nil && r.cutsFailures() && (f.Status != store.Status_STATUS_SUCCEEDED || r.isFull) {
 			c = withoutDetails(c)
 			c.GetFinish().ShortHistory = n.Level() >= Level7
 		}
-		if f != nil && errors.Is(n.checkRoomFor(FromHandler, []*Command{c}, 0), store.ErrDiskFull) {
+		if f != nil && r.holdsResults() && n.refusesAny([]*Command{c}, r.isFull) {
 			later = append(later, c)
 		} else {
 			now = append(now, c)
@@ -224,28 +229,51 @@ func (n *Node) waitWhile(ctx context.Context, busy func() bool) error {
 }
 
 // StopsSchedules reports whether the state is so large that due times must not add executions.
-func (n *Node) StopsSchedules() bool { return n.space.reading.Load().pressure >= space.NoGrowth }
+func (n *Node) StopsSchedules() bool { return n.space.reading.Load().isFull }
+
+// HoldsResults reports whether FitResults may keep results back.
+func (n *Node) HoldsResults() bool { return n.space.reading.Load().holdsResults() }
+
+func (r *spaceReading) holdsResults() bool {
+	return r.isFull || (r.room > 0 && r.state.HoldsOutputs(r.room))
+}
+
+func (r *spaceReading) lacksRoom() bool { return r.refuses || r.isFull }
+
+func (r *spaceReading) cutsFailures() bool {
+	return r.isFull || (r.refuses && r.state.CutsFailures(r.room))
+}
 
 // warning says what is refused and why. It returns nil if nothing is.
 func (r *spaceReading) warning() *Warning {
-	if r.pressure == space.None {
+	room := r.room
+	node := r.roomNode
+	effect := "new work is refused"
+	switch {
+	case r.isFull:
+		room = r.ownRoom
+		node = r.node
+		effect = "new work, checkpoints and large outputs are refused, and schedules and failed attempts wait"
+	case !r.refuses:
 		return nil
+	case r.holdsResults():
+		effect += ", errors are cut short, and large outputs of items wait"
+	case r.cutsFailures():
+		effect += ", and errors are cut short"
 	}
-	effect := [...]string{
-		space.NoNewWork:     "new work is refused",
-		space.ShortFailures: "new work is refused, and errors are cut short",
-		space.NoGrowth:      "new work, checkpoints and large outputs are refused, errors are cut short, and schedules wait",
-		space.NoFailures:    "new work, checkpoints and large outputs are refused, and schedules and failed attempts wait",
-	}[r.pressure]
 	return &Warning{
-		Kind: NoRoom, Nodes: []string{r.roomNode},
+		Kind: NoRoom, Nodes: []string{node},
 		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d due and %d delayed or sleeping executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
-			effect, r.state.Bytes>>20, r.state.Unfinished, r.delayed, r.roomNode, r.state.Limit(r.room)>>20),
+			effect, r.state.Kept()>>20, r.state.Unfinished, r.delayed, node, r.state.Limit(room)>>20),
 		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive them (canceled ones with --status canceled), erase them, or shorten Retention.Age",
 	}
 }
 
-func (r *spaceReading) refusal() error {
-	w := r.warning()
+// refusal returns the error for calls that would add so many bytes.
+func (r *spaceReading) refusal(bytes int64) error {
+	after := *r
+	after.refuses = true
+	after.state.Bytes += bytes
+	w := after.warning()
 	return fmt.Errorf("%w: %s; %s", store.ErrDiskFull, w.Problem, w.Advice)
 }

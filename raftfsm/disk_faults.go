@@ -98,12 +98,17 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	}
 	free, _ := n.guard.Space()
 	left, size := n.logs.ReservedBytes(free)
-	if left < reserveEntry { // not enough for one more log entry
+	// A follower leaves the decision to its leader, whose entries come here in any case. So its attempts can end.
+	follows := n.cfg.Cluster != nil && n.hasLeader() && !n.IsLeader()
+	if left < reserveEntry && !follows { // not enough for one more log entry
 		return false
 	}
 	batch := &Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return false
+	}
+	if follows {
+		batch.Commands = slices.DeleteFunc(batch.Commands, func(c *Command) bool { return c.GetCheckpoint() != nil })
 	}
 	shares, err := n.reserveShares(batch.Commands)
 	switch {
@@ -114,7 +119,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	case slices.Contains(shares, wholeReserve):
 		return true // such a command must get through, and takes the others along
 	case slices.Contains(shares, halfReserve):
-		return left >= size/2 // the second half is kept for jobs with RunOnFullDisk
+		return follows || left >= (size+reserveEntry)/2 // the second half is kept for jobs with RunOnFullDisk
 	}
 	return true
 }
@@ -160,6 +165,8 @@ func reserveShareOf(r *store.Reader, c *Command) (reserveShare, error) {
 		job = b.Checkpoint.Job
 	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_LimitJobs, *Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
+	case *Command_Barrier:
+		return halfReserve, nil // a member that starts needs one
 	default:
 		return noReserve, nil
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // One goroutine measures the disk and publishes a spaceReading. Calls decide by that (disk_admission.go), and so
-// do lease renewals, which must not wait for a disk. Another goroutine frees space (disk_reclaim.go). The rules
-// are in internal/space.
+// do lease renewals, which must not wait for a disk. Others free space (disk_reclaim.go, disk_history.go). The
+// rules are in internal/space.
 
 const (
 	// The disk is measured when the log has grown by measureAfterBytes, and at one of the intervals.
@@ -29,27 +29,36 @@ const (
 // spaceReading is one measurement of the disk. The zero value restricts nothing.
 type spaceReading struct {
 	state    space.State
-	pressure space.Pressure
-	delayed  int64  // executions that wait for a time, which state.Unfinished leaves out
-	room     int64  // the smallest that the state must fit into; 0: no limit is known
-	roomNode string // whose room that is
-	capacity int64  // of this node's volume
-	isTight  bool   // this node frees space as soon as that is worth a copy
-	mustWait bool   // large writes and results wait while this node frees space
-	counting bool   // new work waits until the size of the state is known
+	survey   *lastSurvey // nil unless the state nears its limit
+	delayed  int64       // executions that wait for a time, which state.Unfinished leaves out
+	room     int64       // that the state must fit into; 0: no limit is known
+	roomNode string      // whose room that is
+
+	node              string // this one
+	ownRoom, capacity int64  // of its volume, with and without the files of other programs
+	free, total       uint64
+
+	isTight   bool // this node frees space as soon as that is worth a copy
+	mustWait  bool // large writes and results wait while this node frees space
+	undecided bool // new work waits until the state is measured, or its history is shed
+	refuses   bool // new work
+	isFull    bool // nothing may grow, so schedules and some results wait
 }
 
 // diskSpace is what a node knows about the room on its disk.
 type diskSpace struct {
 	reading    atomic.Pointer[spaceReading]
+	survey     atomic.Pointer[lastSurvey]
 	measuredAt atomic.Int64 // the log's growth at the last measurement
 	admitted   atomic.Int64 // bytes of new work on its way into the state
 	stuck      atomic.Bool  // the last attempt to free space has failed, so waiting does not help
 
-	measure  chan struct{} // wakes watchSpace
-	reclaim  chan struct{} // wakes reclaimSpace
-	copying  chan struct{} // has an element while a goroutine copies the state or the log
-	warnedAt time.Time     // see warnOfOnlyCopy
+	measure      chan struct{} // wakes watchSpace
+	reclaim      chan struct{} // wakes reclaimSpace
+	surveyDue    chan struct{} // wakes shedHistory
+	copying      chan struct{} // has an element while a goroutine copies the state or the log
+	warnedAt     time.Time     // see warnOfOnlyCopy
+	shedLoggedAt time.Time
 
 	mu       sync.Mutex // for one measurement at a time
 	room     int64
@@ -59,6 +68,7 @@ type diskSpace struct {
 
 func newDiskSpace() *diskSpace {
 	d := &diskSpace{measure: make(chan struct{}, 1), reclaim: make(chan struct{}, 1), copying: make(chan struct{}, 1)}
+	d.surveyDue = make(chan struct{}, 1)
 	d.reading.Store(&spaceReading{})
 	return d
 }
@@ -132,23 +142,21 @@ func (n *Node) measureSpace() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	live, known := n.st.LiveBytes()
-	r := &spaceReading{state: space.State{Bytes: live}, room: n.guard.Spare(), roomNode: n.id, capacity: n.guard.Capacity()}
-	if !space.IsAmple(r.room, live) {
+	r := &spaceReading{state: space.State{Bytes: live}, node: n.id, ownRoom: n.guard.Spare(), capacity: n.guard.Capacity()}
+	r.free, r.total = n.guard.Space()
+	if !space.IsAmple(r.ownRoom, live) {
 		files := n.dir.Measure()
 		r.isTight = files.IsTight() && files.Room() > 0
 		r.state.Bytes = files.Live
-		r.room = max(d.steadyRoom(files.Room()), 0) // without any room, the guard refuses
+		r.ownRoom = max(d.steadyRoom(files.Room()), 0) // without any room, the guard refuses
+		r.isFull = known && r.ownRoom > 0 && r.state.Fills(r.ownRoom, files.State)
 		r.mustWait = files.MustWait() && !d.stuck.Load()
 		if known && files.Next() != space.Rest {
 			signal(d.reclaim)
 		}
 	}
 	last := d.reading.Load()
-	n.addPressure(r, last.pressure)
-	if !known && r.pressure > space.None { // the files, which have stood in for the records, may be mostly garbage
-		r.pressure = space.None
-		r.counting = true
-	}
+	n.decideOnNewWork(r, known, last.refuses)
 	d.reading.Store(r)
 	if w := r.warning(); w != nil {
 		d.refusing.Error(n.log, "chronos: disk full; refusing new work until the state shrinks", "path", n.cfg.Dir, "reason", w.Problem, "advice", w.Advice)
@@ -157,31 +165,27 @@ func (n *Node) measureSpace() time.Duration {
 	}
 	nearsLimit := r.room > 0 && r.state.Bytes > r.state.Limit(r.room)/2
 	switch {
-	case r.mustWait, r.counting:
+	case r.mustWait, r.undecided:
 		return measureWaitingEvery
-	case r.pressure > space.None, !d.roomFell.IsZero(), (r.isTight || nearsLimit) && r.state != last.state:
+	case r.refuses, r.isFull, r.state.Excess(r.room) > 0, !d.roomFell.IsZero(), (r.isTight || nearsLimit) && r.state != last.state:
+		return measureTightEvery
+	case n.cfg.Cluster != nil && n.DiskFull(): // the others learn of free space from this reading
 		return measureTightEvery
 	}
 	return measureEvery
 }
 
-// addPressure completes a reading that has this node's room. A smaller room of another member limits new work, but
-// does not stop the work that is there.
-func (n *Node) addPressure(r *spaceReading, before space.Pressure) {
-	own := r.room
-	if room, node := n.roomOfOthers(); room > 0 && (room < own || own == 0) {
-		r.room = room
-		r.roomNode = node
-	}
+// decideOnNewWork completes a reading of this node's volume with what holds for the whole cluster.
+func (n *Node) decideOnNewWork(r *spaceReading, sizeIsKnown, didRefuse bool) {
+	r.room, r.roomNode = n.roomOfCluster(r)
 	if r.room == 0 || space.IsAmple(r.room, r.state.Bytes) {
 		return
 	}
-	r.state.LongHistories = n.Level() < Level7
 	r.state.Unfinished, r.delayed = n.countUnfinished()
-	r.pressure = min(r.state.Pressure(r.room, before), space.ShortFailures)
-	if own > 0 {
-		r.pressure = max(r.pressure, r.state.Pressure(own, before))
-	}
+	isCertain := sizeIsKnown && (n.applySurvey(r) || didRefuse)
+	isTooLarge := r.state.Refuses(r.room, didRefuse)
+	r.refuses = isTooLarge && isCertain
+	r.undecided = !r.refuses && (isTooLarge || r.state.Overflows(r.room))
 }
 
 // countUnfinished returns how many unfinished executions are due, and how many wait for their start time or sleep.

@@ -15,10 +15,13 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// TransferLeadershipTo makes another voter the leader. It fails if that voter has begun to stop.
+// TransferLeadershipTo makes another voter the leader. It fails if that voter has begun to stop, or its disk is full.
 func (n *Node) TransferLeadershipTo(node string) error {
 	if seat, _ := n.seatOf(node); seat.Traits.Has(storage.Stopping) {
 		return fmt.Errorf("%q is stopping", node)
+	}
+	if n.diskOf(node).GetFull() {
+		return fmt.Errorf("the disk of %q is full", node)
 	}
 	return n.transferTo(node)
 }
@@ -33,7 +36,8 @@ func (n *Node) transferTo(node string) error {
 }
 
 // successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay. It
-// prefers a voter that is up to date. Next it prefers a voter that knows feature level 6, because an older release
+// prefers a voter whose disk is not full, and then one that is up to date.
+// Next it prefers a voter that knows feature level 6, because an older release
 // takes no votes from stopping nodes. Then it takes the newest member, because a rollout stops it last.
 func (n *Node) successorAmong(members []votes.Member) string {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m votes.Member) bool { return m.Self || !m.Stays() || !m.Confirmed })
@@ -49,7 +53,8 @@ func (n *Node) successorAmong(members []votes.Member) string {
 	})
 	slices.Reverse(candidates)
 	return slices.MinFunc(candidates, func(a, b votes.Member) int {
-		return cmp.Or(falseFirst(!a.Fit, !b.Fit), falseFirst(older[a.Node], older[b.Node]))
+		byDisk := falseFirst(n.diskOf(a.Node).GetFull(), n.diskOf(b.Node).GetFull())
+		return cmp.Or(byDisk, falseFirst(!a.Fit, !b.Fit), falseFirst(older[a.Node], older[b.Node]))
 	}).Node
 }
 

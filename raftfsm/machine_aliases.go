@@ -20,6 +20,7 @@ const (
 	Level5     = command.Level5
 	Level6     = command.Level6
 	Level7     = command.Level7
+	Level8     = command.Level8
 	Level      = command.Level // the highest that this program knows
 )
 

@@ -221,7 +221,7 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		disk := n.space.reading.Load()
-		renewal := &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load(), DiskCapacity: disk.capacity, FreesSpace: disk.mustWait}
+		renewal := &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load(), DiskCapacity: disk.capacity, FreesSpace: disk.mustWait, Disk: n.ownDisk()}
 		_, followed := n.raft.LeaderWithID()
 		renewal.FollowsOther = string(followed) != leader
 		var err error

@@ -127,7 +127,7 @@ func (n *Node) membersReport() *Report {
 	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor), Time: n.cfg.Clock.Now().UnixNano()}
 	for _, node := range slices.Sorted(maps.Keys(n.HasVoteByMember())) {
 		if node == n.id {
-			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied, Skew: n.cfg.Clock.skew.Load()})
+			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied, Skew: n.cfg.Clock.skew.Load(), Disk: n.ownDisk()})
 		} else {
 			out.Nodes = append(out.Nodes, n.followerReport(node))
 		}
@@ -147,7 +147,7 @@ func (n *Node) followerReport(node string) *memberReport {
 	n.members.mu.Lock()
 	status := *n.members.nodeLocked(node)
 	n.members.mu.Unlock()
-	report := &memberReport{Node: node, Applied: status.applied, Differs: status.diverged, Silent: neverHeard, Skew: int64(status.skew)}
+	report := &memberReport{Node: node, Applied: status.applied, Differs: status.diverged, Silent: neverHeard, Skew: int64(status.skew), Disk: n.diskOf(node).Disk}
 	if renewed := n.renewals.lastRenewalOfNode(node); !renewed.IsZero() {
 		recentCommits := n.fsm.checksums // it also has the time of each commit
 		entries, delay := recentCommits.lagOf(status.applied)
@@ -178,7 +178,7 @@ func (n *Node) readReport(body []byte, sent time.Time) {
 			"advice", "run the same release of Chronos on all nodes")
 		return
 	}
-	room, _ := n.roomOfOthers()
+	room, _ := n.members.reportedRoom()
 	n.members.setReport(r)
 	if r.Room != room {
 		signal(n.space.measure)
@@ -202,6 +202,7 @@ func (n *Node) reportFor(node string) *Report {
 	report.Room = disk.room
 	report.RoomNode = disk.roomNode
 	report.FreesSpace = n.freesSpace()
+	report.Sheds = !n.cfg.KeepHistory
 	report.Odd = n.members.majorityChecksumIfDiverged(node)
 	return report
 }
@@ -234,6 +235,9 @@ type Member struct {
 	Heard   time.Time     // when its newest lease renewal arrived, zero if none is known
 	Differs bool          // its state has diverged from the leader's
 	Skew    time.Duration // how far its clock is ahead of the leader's
+
+	DiskFull            bool
+	DiskFree, DiskTotal uint64 // 0 if they are not known
 }
 
 // Members returns the status of all members by name.
@@ -259,6 +263,9 @@ func (n *Node) Members() map[string]Member {
 		m.Behind = h.Behind
 		m.Delay = time.Duration(h.Delay)
 		m.Differs = h.Differs
+		m.DiskFull = h.Disk.GetFull()
+		m.DiskFree = h.Disk.GetFree()
+		m.DiskTotal = h.Disk.GetTotal()
 		m.Skew = time.Duration(h.Skew)
 		if h.Silent >= 0 { // time since its last lease renewal; negative if there was none
 			m.Heard = at.Add(-time.Duration(h.Silent))

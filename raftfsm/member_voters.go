@@ -149,7 +149,8 @@ func (n *Node) keepSeats() {
 			identityErr := n.spreadIdentity()
 			adjustErr := n.changeSeats(n.adjustSeats)
 			yieldErr := n.changeSeats(n.yieldIfStopping)
-			if err := cmp.Or(identityErr, adjustErr, yieldErr); err != nil {
+			diskErr := n.changeSeats(n.yieldIfDiskIsFull)
+			if err := cmp.Or(identityErr, adjustErr, yieldErr, diskErr); err != nil {
 				n.log.Debug("chronos: cannot change the members; retrying", "error", err)
 			}
 		}

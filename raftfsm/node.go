@@ -149,6 +149,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n.tasks.Go(n.maintain)
 	if !n.cfg.InMemory {
 		n.measureNow() // before the first call
+		n.goUntilClose(n.shedHistory)
 		n.goUntilClose(n.purgeWhenDue)
 	}
 	n.tasks.Go(n.takeSnapshots)

@@ -251,7 +251,7 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 		return replyUncertain, []byte(err.Error())
 	case errors.Is(err, ErrUncertain):
 		return replyUncertain, []byte(err.Error())
-	case errors.Is(err, store.ErrDiskFull):
+	case errors.Is(err, store.ErrDiskFull) && !(srv.node.DiskFull() && srv.node.othersHaveSpace()): // or another is about to lead
 		return replyDiskFull, []byte(err.Error())
 	}
 	return replyTryAgain, []byte(err.Error()) // certainly not committed

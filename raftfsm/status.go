@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"github.com/chronos-go/chronos/raftfsm/internal/machine"
-	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -42,7 +41,7 @@ func (n *Node) Status() Status {
 		LogBytes:     n.logs.Growth().Bytes,
 		Queue:        n.proposer.depth(),
 		DiskFull:     n.guard != nil && n.guard.Full(),
-		NoRoom:       n.space.reading.Load().pressure > space.None,
+		NoRoom:       n.space.reading.Load().lacksRoom(),
 		Recovered:    n.dir.Recovered,
 		Stopped:      n.fsm.stopped(),
 	}

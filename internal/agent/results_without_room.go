@@ -36,7 +36,7 @@ func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := &r.withoutRoom
-	if !r.a.node.StopsSchedules() || w.overruled {
+	if !r.a.node.HoldsResults() || w.overruled {
 		w.stopped = nil
 		return append(now, later...)
 	}
@@ -105,7 +105,7 @@ func (r *results) queueAgainLocked() {
 
 // lacksRoomFor reports whether so many outputs wait for disk space that a job must start no more attempts.
 func (r *results) lacksRoomFor(job string) bool {
-	if !r.a.node.StopsSchedules() { // saves the lock
+	if !r.a.node.HoldsResults() { // saves the lock
 		return false
 	}
 	r.mu.Lock()

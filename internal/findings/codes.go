@@ -20,6 +20,7 @@ const (
 	NodeSilent     Code = "node-silent"
 	NodeBehind     Code = "node-behind"
 	DiskLow        Code = "disk-low"
+	RoomLow        Code = "room-low"
 	BackupTaken    Code = "backup-taken"
 	BackupOverdue  Code = "backup-overdue"
 	BackupFailing  Code = "backup-failing"
@@ -57,7 +58,7 @@ const (
 // Codes has all codes, in the order in which findings of one severity are listed.
 var Codes = []Code{
 	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
-	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, DiskLow, NotPurged, Restored, RestoreHeld,
+	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, RestoreHeld,
 	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
 	Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
 }

@@ -51,8 +51,10 @@ func (j *journal) has(matches func(*entry) bool) bool {
 
 // isLoggedBy reports whether a node writes the lines about a finding. The leader writes all but those about other nodes' insides.
 func (f *Finding) isLoggedBy(n *Node) bool {
-	isLocal := f.Code == DiskLow || f.Code == Stuck
-	return (n.Leads || isLocal) && !slices.Contains(loggedElsewhere, f.Code)
+	if isLocal := f.Code == DiskLow || f.Code == Stuck; isLocal {
+		return f.Subject.Node == n.Name
+	}
+	return n.Leads && !slices.Contains(loggedElsewhere, f.Code)
 }
 
 // update logs what has begun and ended since the last look.

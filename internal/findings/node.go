@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ type Node struct {
 
 	DiskFull            bool // all writes are refused
 	DiskFree, DiskTotal uint64
+	Room                *raftfsm.RoomUse
 
 	BackupTaken, BackupOverdue, BackupFailing bool
 	RestoredAt, RepeatFrom                    time.Time // of a restore that may have lost calls
@@ -39,6 +41,8 @@ type Member struct {
 	Name                   string
 	Expired, Held, Differs bool
 	Delay                  time.Duration
+	DiskFull               bool
+	DiskFree, DiskTotal    uint64
 }
 
 // isStale reports whether the node's state may be older than that of its cluster.
@@ -113,20 +117,51 @@ func (l *look) checkMember(m Member) {
 		l.addForNode(m.Name, NodeDown, Critical, "restart or replace it", sentence("node %s is down", m.Name))
 	case m.Differs:
 		l.addForNode(m.Name, NodeDiffers, Critical, "restart it", sentence("the state of node %s differs from the leader's", m.Name))
+	case m.DiskFull && m.Name == l.node.Name: // checkDisk reports it, and it explains the rest
+	case m.DiskFull && !l.node.isStale() && !l.node.hasWarning(NoRoom):
+		l.addForNode(m.Name, DiskFull, Critical, "free space there", sentence("the disk of node %s is full", m.Name))
 	case m.Held:
 		l.addForNode(m.Name, NodeSilent, Warning, "look at its network and load", sentence("node %s does not answer in time, and gets no new work", m.Name))
 	case m.Delay > lagMax && !l.node.isStale():
 		l.addForNode(m.Name, NodeBehind, Warning, "look at its disk", sentence("node %s is %s behind the leader", m.Name, span(m.Delay)))
+	case m.Name != l.node.Name && !l.node.isStale():
+		l.checkFreeSpace(m.Name, m.DiskFree, m.DiskTotal)
 	}
 }
 
 func (l *look) checkDisk() {
-	switch n := &l.node; {
-	case n.DiskFull:
+	n := &l.node
+	if n.DiskFull {
 		l.addForNode(n.Name, DiskFull, Critical, "free space; jobs continue by themselves", sentence("the disk of node %s is full, so it refuses all writes", n.Name))
-	case n.DiskFree < n.DiskTotal/diskLowShare && !n.hasWarning(NoRoom):
-		l.addForNode(n.Name, DiskLow, Warning, "free space", sentence("less than %d %% of the disk of node %s is free", 100/diskLowShare, n.Name))
+		return
 	}
+	l.checkFreeSpace(n.Name, n.DiskFree, n.DiskTotal)
+	if n.Room != nil {
+		l.checkRoom(n.Room)
+	}
+}
+
+func (l *look) checkFreeSpace(node string, free, total uint64) {
+	if free < total/diskLowShare && !l.node.hasWarning(NoRoom) {
+		l.addForNode(node, DiskLow, Warning, "free space", sentence("less than %d %% of the disk of node %s is free", 100/diskLowShare, node))
+	}
+}
+
+// checkRoom reports a state that nears its limit. The finding stays beside NoRoom, which names no job because
+// everybody may read it.
+func (l *look) checkRoom(use *raftfsm.RoomUse) {
+	const mib = 1 << 20
+	const shareWorthRepair = 20
+	text := fmt.Sprintf("the state has %d %% of the %d MiB at which the disk of node %s takes no new work", 100*use.Bytes/use.Limit, use.Limit/mib, use.Node)
+	f := &Finding{Code: RoomLow, Severity: Warning, Subject: Subject{Job: use.Job}, Repair: "enlarge the volume, or delete jobs"}
+	if use.Job != "" {
+		text += fmt.Sprintf("; the largest job is %s, with %.1f MiB, mostly for %s", use.Job, float64(use.JobBytes)/mib, use.What)
+	}
+	if use.JobBytes > use.Bytes/shareWorthRepair {
+		f.Repair = use.Repair
+	}
+	f.Text = sentence("%s", text)
+	l.add(f)
 }
 
 // checkBackups leaves the store's errors to the log, because they may have addresses and credentials.

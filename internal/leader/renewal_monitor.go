@@ -72,20 +72,24 @@ func (l *leader) updateUnschedulable(sessions map[string]*store.Session) {
 }
 
 // schedulabilityCommand returns the Hold command that stops or resumes the assignment of attempts to a
-// node, nil if nothing has to change.
+// node, or says whether its disk is full. It returns nil if nothing has to change.
 func (l *leader) schedulabilityCommand(node string, sess *store.Session, now time.Time) *raftfsm.Command {
 	silentSince, term, err := l.silentSince(node, sess)
 	if err != nil {
 		return nil // this node no longer leads
 	}
 	wantUnschedulable := l.decideUnschedulable(node, sess, silentSince, now)
-	switch {
-	case wantUnschedulable == isUnschedulable(sess):
-		return nil
-	case sess.Expired, wantUnschedulable && takesNoAttempts(sess):
-		return nil // it receives no attempts anyway
+	if wantUnschedulable && takesNoAttempts(sess) { // it receives no attempts anyway
+		wantUnschedulable = isUnschedulable(sess)
 	}
-	body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantUnschedulable}
+	diskFull, known := l.Node.IsDiskFull(node)
+	if !known || wantUnschedulable || l.Node.Level() < raftfsm.Level8 {
+		diskFull = sess.DiskFull
+	}
+	if sess.Expired || (wantUnschedulable == isUnschedulable(sess) && diskFull == sess.DiskFull) {
+		return nil
+	}
+	body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantUnschedulable, DiskFull: diskFull}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}}
 }
 

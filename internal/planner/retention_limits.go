@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"math"
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -39,7 +40,7 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 	if !needed {
 		return nil, nil
 	}
-	limit := uint32(min(st.Rows+slackMin, 500)) // the lower it is, the more commands share a log entry
+	limit := uint32(min(st.Rows+st.BareKeys+slackMin, 500)) // the lower it is, the more commands share a log entry
 	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: maxRecords, Limit: limit}
 	if tooManyVersions {
 		prune.KeepVersions = maxVersions
@@ -90,7 +91,22 @@ func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedul
 	if found, err := hasOldTrigger(r, id, st, exempt, cutoff); found || err != nil {
 		return found, err
 	}
+	if found, err := hasOldBareKey(r, id, st, cutoff); found || err != nil {
+		return found, err
+	}
 	return hasOldChange(r, id, cutoff)
+}
+
+// hasOldBareKey reports whether a job has the key of a shed execution that ended before cutoff.
+func hasOldBareKey(r *store.Reader, id string, st *store.Schedule, cutoff int64) (found bool, err error) {
+	if st.BareKeys == 0 {
+		return false, nil
+	}
+	err = r.BareKeys(id, math.MinInt64, func(oldest *store.BareKey) bool {
+		found = oldest.EndedAt < cutoff
+		return false
+	})
+	return found, err
 }
 
 // effectiveLimit returns the retention limit that applies to a job, 0 for no limit. The job's own setting is

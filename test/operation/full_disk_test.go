@@ -193,3 +193,122 @@ func TestFuncOnAFullDisk(t *testing.T) {
 		}
 	})
 }
+
+func TestFullDiskOfTheLeaderStaysItsOwnTrouble(t *testing.T) {
+	t.Parallel()
+	full := fillableDisks(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		for i := range 3 {
+			c.MustPut(chronos.Job{ID: fmt.Sprint("job", i), Handler: "h", Schedule: chronos.Every(time.Second)})
+		}
+		time.Sleep(2 * time.Second)
+		old := c.Leader()
+		isOld := func(node string) bool { return node == old }
+		full.Store(&isOld)
+		defer full.Store(nil)
+		if _, err := c.Nodes[c.Follower()].Trigger(t.Context(), "job0", chronos.TriggerRequest{}); err != nil {
+			t.Errorf("before another node leads: %v", err)
+		}
+		startsWithin := func(d time.Duration) (all, onOld int) {
+			time.Sleep(4 * time.Second)
+			before := len(c.Starts())
+			time.Sleep(d)
+			for _, s := range c.Starts()[before:] {
+				all++
+				if s.Node == old {
+					onOld++
+				}
+			}
+			return all, onOld
+		}
+		if all, onOld := startsWithin(5 * time.Second); all < 3*4 || onOld > 0 || c.Leader() == old {
+			t.Errorf("%d runs, %d of them on %s; %s leads", all, onOld, old, c.Leader())
+		}
+		for name, s := range c.Nodes {
+			_, err := s.Trigger(t.Context(), "job0", chronos.TriggerRequest{})
+			if f := findingWith(t, s, "disk-full"); f.Subject.Node != old || (err != nil) != (name == old) {
+				t.Errorf("%s finds %+v; Trigger: %v", name, f, err)
+			}
+		}
+		full.Store(nil)
+		if _, onOld := startsWithin(3 * time.Second); onOld == 0 || len(findingsOf(t, c.LeaderNode())) > 0 {
+			t.Errorf("with free space, %s has %d runs; %v", old, onOld, findingsOf(t, c.LeaderNode()))
+		}
+	})
+}
+
+// onLargeDisk gives nodes the default margins on a disk of 16 GiB with so many free bytes.
+func onLargeDisk(t *testing.T) *atomic.Uint64 {
+	free := new(atomic.Uint64)
+	free.Store(8 << 30)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
+		c.Guard.Reserve = 0
+		c.Guard.Free = func(string) (uint64, uint64, error) { return free.Load(), 16 << 30, nil }
+	})
+	return free
+}
+
+func TestRestartOnANearlyFullDisk(t *testing.T) {
+	t.Parallel()
+	free := onLargeDisk(t)
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		for _, c := range []struct {
+			freeMiB uint64
+			want    [2]int64
+		}{{8192, [2]int64{3, 3}}, {349, [2]int64{3, 3}}, {100, [2]int64{3, 3}}, {10, [2]int64{0, 3}}} {
+			r.Stop()
+			free.Store(c.freeMiB << 20)
+			r.Open()
+			var runs [2]atomic.Int64
+			for i := range runs {
+				job := chronos.Job{ID: fmt.Sprint("job", i), Schedule: chronos.Every(time.Minute), RunOnFullDisk: i == 1}
+				chronos.Define(r.Scheduler, job, func(context.Context, chronos.Execution, struct{}) error { runs[i].Add(1); return nil })
+			}
+			r.Start()
+			time.Sleep(3*time.Minute + time.Second)
+			if got := [2]int64{runs[0].Load(), runs[1].Load()}; got != c.want {
+				t.Errorf("with %d MiB free, the jobs ran %d times", c.freeMiB, got)
+			}
+		}
+		r.Stop()
+		free.Store(1 << 20)
+		rig.WantError(t, errorOf(rig.New(r.T, r.Opts)), chronos.ErrDiskFull)
+	})
+}
+
+func TestMemberRestartsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	free := onLargeDisk(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		c.MustPut(chronos.Job{ID: "cleanup", Handler: "h", Schedule: chronos.Every(time.Second), RunOnFullDisk: true, Placement: chronos.Placement{EveryNode: true}})
+		node := c.Follower()
+		c.Close(node)
+		before := c.StartsByNode("cleanup")[node]
+		free.Store(10 << 20)
+		c.Open(node)
+		c.Run(node, "h")
+		time.Sleep(5 * time.Second)
+		if runs := c.StartsByNode("cleanup")[node] - before; runs < 3 {
+			t.Errorf("%d runs", runs)
+		}
+	})
+}
+
+func TestAttemptEndsOnAFollowerWithAFullDisk(t *testing.T) {
+	t.Parallel()
+	full := rig.FullDisks(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		node := c.Follower()
+		defer full.Store(nil)
+		handleErr := c.Nodes[node].Handle("fill", func(ctx context.Context, _ chronos.Execution) error {
+			full.Store(&node)
+			return chronos.Checkpoint(ctx, []byte("filled"))
+		})
+		c.MustPut(chronos.Job{ID: "job", Handler: "fill", Schedule: chronos.At(time.Now().Add(time.Second))})
+		time.Sleep(3 * time.Second)
+		n, err := c.LeaderNode().CountExecutions(t.Context(), chronos.Query{Status: []chronos.Status{chronos.StatusSucceeded}})
+		if n != 1 {
+			t.Errorf("%d successes; %v", n, errors.Join(handleErr, err))
+		}
+	})
+}

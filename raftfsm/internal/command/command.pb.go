@@ -197,6 +197,7 @@ type Command struct {
 	//	*Command_ScheduleGroup
 	//	*Command_UnscheduleGroup
 	//	*Command_Dismiss
+	//	*Command_Shed
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -695,6 +696,15 @@ func (x *Command) GetDismiss() *Dismiss {
 	return nil
 }
 
+func (x *Command) GetShed() *Shed {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Shed); ok {
+			return x.Shed
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -883,6 +893,10 @@ type Command_Dismiss struct {
 	Dismiss *Dismiss `protobuf:"bytes,180,opt,name=dismiss,proto3,oneof"`
 }
 
+type Command_Shed struct {
+	Shed *Shed `protobuf:"bytes,200,opt,name=shed,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -974,6 +988,8 @@ func (*Command_ScheduleGroup) isCommand_Body() {}
 func (*Command_UnscheduleGroup) isCommand_Body() {}
 
 func (*Command_Dismiss) isCommand_Body() {}
+
+func (*Command_Shed) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -3317,6 +3333,7 @@ type Hold struct {
 	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	Held          bool                   `protobuf:"varint,4,opt,name=held,proto3" json:"held,omitempty"`
+	DiskFull      bool                   `protobuf:"varint,5,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // from feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3375,6 +3392,13 @@ func (x *Hold) GetTerm() uint64 {
 func (x *Hold) GetHeld() bool {
 	if x != nil {
 		return x.Held
+	}
+	return false
+}
+
+func (x *Hold) GetDiskFull() bool {
+	if x != nil {
+		return x.DiskFull
 	}
 	return false
 }
@@ -4331,6 +4355,60 @@ func (x *PruneExpired) GetExecutions() []string {
 	return nil
 }
 
+// Shed removes named successes because the disk needs their room, as far as nothing needs them. Their keys stay.
+// Result.count is how many of the IDs it has processed. From feature level 8 on.
+type Shed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Executions    []string               `protobuf:"bytes,1,rep,name=executions,proto3" json:"executions,omitempty"`                       // IDs, which include the job
+	OnlyDetails   bool                   `protobuf:"varint,2,opt,name=only_details,json=onlyDetails,proto3" json:"only_details,omitempty"` // the records stay, without outputs and logs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Shed) Reset() {
+	*x = Shed{}
+	mi := &file_raftfsm_command_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Shed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Shed) ProtoMessage() {}
+
+func (x *Shed) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Shed.ProtoReflect.Descriptor instead.
+func (*Shed) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *Shed) GetExecutions() []string {
+	if x != nil {
+		return x.Executions
+	}
+	return nil
+}
+
+func (x *Shed) GetOnlyDetails() bool {
+	if x != nil {
+		return x.OnlyDetails
+	}
+	return false
+}
+
 // BeginErasure records that somebody erases a group or a job. Result.token is the number of the erasure. From
 // feature level 6 on.
 type BeginErasure struct {
@@ -4343,7 +4421,7 @@ type BeginErasure struct {
 
 func (x *BeginErasure) Reset() {
 	*x = BeginErasure{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4355,7 +4433,7 @@ func (x *BeginErasure) String() string {
 func (*BeginErasure) ProtoMessage() {}
 
 func (x *BeginErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4368,7 +4446,7 @@ func (x *BeginErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginErasure.ProtoReflect.Descriptor instead.
 func (*BeginErasure) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BeginErasure) GetOfJob() bool {
@@ -4400,6 +4478,7 @@ type Erase struct {
 	//	*Erase_GroupRate
 	//	*Erase_Notable
 	//	*Erase_GroupSchedule
+	//	*Erase_BareKey
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4407,7 +4486,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4419,7 +4498,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4432,7 +4511,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Erase) GetErasure() uint64 {
@@ -4519,6 +4598,15 @@ func (x *Erase) GetGroupSchedule() string {
 	return ""
 }
 
+func (x *Erase) GetBareKey() []byte {
+	if x != nil {
+		if x, ok := x.What.(*Erase_BareKey); ok {
+			return x.BareKey
+		}
+	}
+	return nil
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -4551,6 +4639,10 @@ type Erase_GroupSchedule struct {
 	GroupSchedule string `protobuf:"bytes,8,opt,name=group_schedule,json=groupSchedule,proto3,oneof"` // the name of the group. From feature level 7 on
 }
 
+type Erase_BareKey struct {
+	BareKey []byte `protobuf:"bytes,9,opt,name=bare_key,json=bareKey,proto3,oneof"` // its hash. From feature level 8 on
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -4565,6 +4657,8 @@ func (*Erase_Notable) isErase_What() {}
 
 func (*Erase_GroupSchedule) isErase_What() {}
 
+func (*Erase_BareKey) isErase_What() {}
+
 // ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4577,7 +4671,7 @@ type ErasedNotable struct {
 
 func (x *ErasedNotable) Reset() {
 	*x = ErasedNotable{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +4683,7 @@ func (x *ErasedNotable) String() string {
 func (*ErasedNotable) ProtoMessage() {}
 
 func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +4696,7 @@ func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
 func (*ErasedNotable) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ErasedNotable) GetId() []byte {
@@ -4637,7 +4731,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +4743,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +4756,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -4694,7 +4788,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4800,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4813,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -4778,7 +4872,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4884,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4897,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -4854,7 +4948,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4866,7 +4960,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4879,7 +4973,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Redrive) GetJob() string {
@@ -4919,7 +5013,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4931,7 +5025,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4944,7 +5038,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 // Result is the answer to one command.
@@ -4966,7 +5060,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5072,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5085,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Result) GetCode() Code {
@@ -5075,7 +5169,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5087,7 +5181,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5100,7 +5194,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5125,13 +5219,14 @@ type Beat struct {
 	DiskCapacity  int64                  `protobuf:"varint,10,opt,name=disk_capacity,json=diskCapacity,proto3" json:"disk_capacity,omitempty"` // bytes that its files could take of an otherwise empty volume; 0 = not known
 	FreesSpace    bool                   `protobuf:"varint,11,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`       // large writes should wait for it
 	FollowsOther  bool                   `protobuf:"varint,12,opt,name=follows_other,json=followsOther,proto3" json:"follows_other,omitempty"` // it does not take the receiver for its leader, so it is no part of that one's majority
+	Disk          *Disk                  `protobuf:"bytes,13,opt,name=disk,proto3" json:"disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5143,7 +5238,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5156,7 +5251,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5194,6 +5289,82 @@ func (x *Beat) GetFollowsOther() bool {
 	return false
 }
 
+func (x *Beat) GetDisk() *Disk {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
+// Disk is what a member says about its volume.
+type Disk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          int64                  `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"` // bytes that its files may take beside those of other programs; 0 = none, or not known
+	Free          uint64                 `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`
+	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`
+	Full          bool                   `protobuf:"varint,4,opt,name=full,proto3" json:"full,omitempty"` // it refuses writes, or its state may not grow
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Disk) Reset() {
+	*x = Disk{}
+	mi := &file_raftfsm_command_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Disk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Disk) ProtoMessage() {}
+
+func (x *Disk) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Disk.ProtoReflect.Descriptor instead.
+func (*Disk) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *Disk) GetRoom() int64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *Disk) GetFree() uint64 {
+	if x != nil {
+		return x.Free
+	}
+	return 0
+}
+
+func (x *Disk) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *Disk) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
+}
+
 // Report is the leader's answer to a Beat: the status of the members.
 type Report struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -5203,16 +5374,17 @@ type Report struct {
 	Level             uint32                 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`                                                    // feature level that all members know
 	LevelSupportedFor int64                  `protobuf:"varint,5,opt,name=level_supported_for,json=levelSupportedFor,proto3" json:"level_supported_for,omitempty"` // for how long they have known it, in nanoseconds
 	Time              int64                  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`                                                      // on the leader's clock
-	Room              int64                  `protobuf:"varint,10,opt,name=room,proto3" json:"room,omitempty"`                                                     // the fewest bytes that a member has for its files; 0 = not known
-	RoomNode          string                 `protobuf:"bytes,11,opt,name=room_node,json=roomNode,proto3" json:"room_node,omitempty"`                              // that member
+	Room              int64                  `protobuf:"varint,10,opt,name=room,proto3" json:"room,omitempty"`                                                     // bytes that the files of each member may take; 0 = not known
+	RoomNode          string                 `protobuf:"bytes,11,opt,name=room_node,json=roomNode,proto3" json:"room_node,omitempty"`                              // the member whose disk decides that
 	FreesSpace        bool                   `protobuf:"varint,12,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`                       // large writes should wait for a member
+	Sheds             bool                   `protobuf:"varint,13,opt,name=sheds,proto3" json:"sheds,omitempty"`                                                   // the leader sheds history at the limit
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5396,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5409,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -5303,6 +5475,13 @@ func (x *Report) GetFreesSpace() bool {
 	return false
 }
 
+func (x *Report) GetSheds() bool {
+	if x != nil {
+		return x.Sheds
+	}
+	return false
+}
+
 // Heard is the status of one member.
 type Heard struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5313,13 +5492,14 @@ type Heard struct {
 	Silent        int64                  `protobuf:"varint,5,opt,name=silent,proto3" json:"silent,omitempty"`   // since it last renewed its lease, in nanoseconds; -1: never
 	Differs       bool                   `protobuf:"varint,6,opt,name=differs,proto3" json:"differs,omitempty"` // its state has diverged from the leader's
 	Skew          int64                  `protobuf:"varint,7,opt,name=skew,proto3" json:"skew,omitempty"`       // as in its last Beat
+	Disk          *Disk                  `protobuf:"bytes,8,opt,name=disk,proto3" json:"disk,omitempty"`        // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5511,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5524,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Heard) GetNode() string {
@@ -5396,13 +5576,20 @@ func (x *Heard) GetSkew() int64 {
 	return 0
 }
 
+func (x *Heard) GetDisk() *Disk {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
 var File_raftfsm_command_proto protoreflect.FileDescriptor
 
 const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xa3\x17\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd4\x17\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -5461,7 +5648,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"limit_jobs\x18\xa0\x01 \x01(\v2\x1d.chronos.raftfsm.v1.LimitJobsH\x00R\tlimitJobs\x12K\n" +
 	"\x0eschedule_group\x18\xaa\x01 \x01(\v2!.chronos.raftfsm.v1.ScheduleGroupH\x00R\rscheduleGroup\x12Q\n" +
 	"\x10unschedule_group\x18\xab\x01 \x01(\v2#.chronos.raftfsm.v1.UnscheduleGroupH\x00R\x0funscheduleGroup\x128\n" +
-	"\adismiss\x18\xb4\x01 \x01(\v2\x1b.chronos.raftfsm.v1.DismissH\x00R\adismissB\x06\n" +
+	"\adismiss\x18\xb4\x01 \x01(\v2\x1b.chronos.raftfsm.v1.DismissH\x00R\adismiss\x12/\n" +
+	"\x04shed\x18\xc8\x01 \x01(\v2\x18.chronos.raftfsm.v1.ShedH\x00R\x04shedB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -5676,12 +5864,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n" +
 	"\x05lease\x18\x05 \x01(\x03R\x05lease\"\x1d\n" +
 	"\x05Raise\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\rR\x05level\"d\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"\x81\x01\n" +
 	"\x04Hold\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x12\n" +
-	"\x04held\x18\x04 \x01(\bR\x04held\"u\n" +
+	"\x04held\x18\x04 \x01(\bR\x04held\x12\x1b\n" +
+	"\tdisk_full\x18\x05 \x01(\bR\bdiskFull\"u\n" +
 	"\tLimitJobs\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x122\n" +
@@ -5747,10 +5936,15 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06before\x18\x01 \x01(\x03R\x06before\x12\x1e\n" +
 	"\n" +
 	"executions\x18\x02 \x03(\tR\n" +
-	"executions\"J\n" +
+	"executions\"I\n" +
+	"\x04Shed\x12\x1e\n" +
+	"\n" +
+	"executions\x18\x01 \x03(\tR\n" +
+	"executions\x12!\n" +
+	"\fonly_details\x18\x02 \x01(\bR\vonlyDetails\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xe7\x02\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\x84\x03\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -5763,7 +5957,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"group_rate\x18\a \x01(\tH\x00R\tgroupRate\x12>\n" +
 	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotable\x12'\n" +
-	"\x0egroup_schedule\x18\b \x01(\tH\x00R\rgroupScheduleB\x06\n" +
+	"\x0egroup_schedule\x18\b \x01(\tH\x00R\rgroupSchedule\x12\x1b\n" +
+	"\bbare_key\x18\t \x01(\fH\x00R\abareKeyB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
@@ -5807,7 +6002,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x04R\x05token\".\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\x04R\x03sum\"\xb5\x01\n" +
+	"\x03sum\x18\x02 \x01(\x04R\x03sum\"\xe3\x01\n" +
 	"\x04Beat\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\x12\x12\n" +
 	"\x04skew\x18\x02 \x01(\x03R\x04skew\x12#\n" +
@@ -5815,7 +6010,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x03R\fdiskCapacity\x12\x1f\n" +
 	"\vfrees_space\x18\v \x01(\bR\n" +
 	"freesSpace\x12#\n" +
-	"\rfollows_other\x18\f \x01(\bR\ffollowsOther\"\xab\x02\n" +
+	"\rfollows_other\x18\f \x01(\bR\ffollowsOther\x12,\n" +
+	"\x04disk\x18\r \x01(\v2\x18.chronos.raftfsm.v1.DiskR\x04disk\"X\n" +
+	"\x04Disk\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x03R\x04room\x12\x12\n" +
+	"\x04free\x18\x02 \x01(\x04R\x04free\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\x12\x12\n" +
+	"\x04full\x18\x04 \x01(\bR\x04full\"\xc1\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
@@ -5827,7 +6028,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x03R\x04room\x12\x1b\n" +
 	"\troom_node\x18\v \x01(\tR\broomNode\x12\x1f\n" +
 	"\vfrees_space\x18\f \x01(\bR\n" +
-	"freesSpace\"\xa9\x01\n" +
+	"freesSpace\x12\x14\n" +
+	"\x05sheds\x18\r \x01(\bR\x05sheds\"\xd7\x01\n" +
 	"\x05Heard\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
@@ -5835,7 +6037,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05delay\x18\x04 \x01(\x03R\x05delay\x12\x16\n" +
 	"\x06silent\x18\x05 \x01(\x03R\x06silent\x12\x18\n" +
 	"\adiffers\x18\x06 \x01(\bR\adiffers\x12\x12\n" +
-	"\x04skew\x18\a \x01(\x03R\x04skew*\x8f\x01\n" +
+	"\x04skew\x18\a \x01(\x03R\x04skew\x12,\n" +
+	"\x04disk\x18\b \x01(\v2\x18.chronos.raftfsm.v1.DiskR\x04disk*\x8f\x01\n" +
 	"\x04Code\x12\v\n" +
 	"\aCODE_OK\x10\x00\x12\x12\n" +
 	"\x0eCODE_NOT_FOUND\x10\x01\x12\x11\n" +
@@ -5860,7 +6063,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -5908,35 +6111,37 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*RewindQueued)(nil),     // 43: chronos.raftfsm.v1.RewindQueued
 	(*Prune)(nil),            // 44: chronos.raftfsm.v1.Prune
 	(*PruneExpired)(nil),     // 45: chronos.raftfsm.v1.PruneExpired
-	(*BeginErasure)(nil),     // 46: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),            // 47: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),    // 48: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedParent)(nil),     // 49: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 50: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 51: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 52: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 53: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 54: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 55: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 56: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 57: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 58: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 59: chronos.store.v1.Notable
-	(store.Status)(0),        // 60: chronos.store.v1.Status
-	(store.Reason)(0),        // 61: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 62: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 63: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 64: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 65: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 66: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 67: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 68: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 69: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 70: chronos.store.v1.AttemptLog
+	(*Shed)(nil),             // 46: chronos.raftfsm.v1.Shed
+	(*BeginErasure)(nil),     // 47: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),            // 48: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),    // 49: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedParent)(nil),     // 50: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 51: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 52: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 53: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 54: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 55: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 56: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 57: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 58: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 59: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 60: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 61: chronos.store.v1.Notable
+	(store.Status)(0),        // 62: chronos.store.v1.Status
+	(store.Reason)(0),        // 63: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 64: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 65: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 66: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 67: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 68: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 69: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 70: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 71: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 72: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	59, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	61, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -5951,8 +6156,8 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	27, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
 	41, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	44, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	52, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	53, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	53, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	54, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	28, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	32, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	33, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -5966,8 +6171,8 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	18, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
 	19, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
 	20, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	50, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	51, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	51, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	52, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
 	38, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
 	39, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
 	45, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
@@ -5977,47 +6182,50 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	16, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
 	11, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
 	12, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	46, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	47, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	47, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	48, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
 	31, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
 	13, // 45: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
 	14, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
 	15, // 47: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
-	60, // 48: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	61, // 49: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	62, // 50: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 51: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 52: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 53: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 54: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 55: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	63, // 56: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	64, // 57: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	65, // 58: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 59: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	3,  // 60: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	63, // 61: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	60, // 62: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	66, // 63: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	67, // 64: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	68, // 65: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	69, // 66: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	37, // 67: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	61, // 68: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	49, // 69: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	48, // 70: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	66, // 71: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	70, // 72: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 73: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	60, // 74: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	55, // 75: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	58, // 76: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	55, // 77: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	78, // [78:78] is the sub-list for method output_type
-	78, // [78:78] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	46, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
+	62, // 49: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	63, // 50: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	64, // 51: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 52: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 53: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 54: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 55: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 56: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	65, // 57: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	66, // 58: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	67, // 59: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 60: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	3,  // 61: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	65, // 62: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	62, // 63: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	68, // 64: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	69, // 65: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	70, // 66: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	71, // 67: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	37, // 68: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	63, // 69: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	50, // 70: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	49, // 71: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	68, // 72: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	72, // 73: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 74: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	62, // 75: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	56, // 76: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	58, // 77: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	60, // 78: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	56, // 79: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	58, // 80: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6072,8 +6280,9 @@ func file_raftfsm_command_proto_init() {
 		(*Command_ScheduleGroup)(nil),
 		(*Command_UnscheduleGroup)(nil),
 		(*Command_Dismiss)(nil),
+		(*Command_Shed)(nil),
 	}
-	file_raftfsm_command_proto_msgTypes[46].OneofWrappers = []any{
+	file_raftfsm_command_proto_msgTypes[47].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
@@ -6081,6 +6290,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_GroupRate)(nil),
 		(*Erase_Notable)(nil),
 		(*Erase_GroupSchedule)(nil),
+		(*Erase_BareKey)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6088,7 +6298,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   58,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

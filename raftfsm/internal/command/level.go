@@ -37,7 +37,8 @@ const (
 	// Level7 keeps large values in files of their own, lets a node limit the attempts of jobs for whose payloads
 	// it has no memory, shortens the history of attempts on a full disk, and lengthens the leases of starved nodes.
 	Level7 uint32 = 7
-	// Level8 changes what a crash costs executions that have not failed, and those on standby.
+	// Level8 changes what a crash costs executions that have not failed, and those on standby. It also sheds outputs
+	// and the successes with keys if the disk needs their room, and keeps attempts away from a node with a full disk.
 	Level8 uint32 = 8
 	// Level is the highest level that this program knows.
 	Level = Level8

@@ -79,6 +79,8 @@ func Weight(c *Command, commandBytes int) int {
 	case *Command_PruneExpired:
 		const weightPerSchedule = 1 // each record may be of another job
 		n += (weightPerEndedExecution + weightPerSchedule) * MaxRecordsPerCommand
+	case *Command_Shed: // with the former keys that it may turn into bare ones
+		n += 2*weightPerEndedExecution*MaxRecordsPerShed + 4*weightPerDeletedKey*MaxRecordsPerCommand
 	case *Command_Finish, *Command_HandBack, *Command_ReportProgress:
 		n += weightPerRun + weightOfBytes(commandBytes)
 		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 || c.GetReportProgress().GetLog() != nil {

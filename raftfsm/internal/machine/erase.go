@@ -55,8 +55,8 @@ func (e *entry) openErasureRound() error {
 	return e.tx.PutErasureRounds(next)
 }
 
-// erase removes what an Erase names: an execution, a follower's copy of its result, the pause, rate or schedule of
-// a group, a deleted job, or names in a notable change.
+// erase removes what an Erase names: an execution, a follower's copy of its result, the pause, rate, schedule or
+// bare key of a group, a deleted job, or names in a notable change.
 func (e *entry) erase(c *command.Erase) (*command.Result, error) {
 	e.erasesJob = e.erasesJob || c.GetDeletedJob()
 	if c.GetNotable() != nil { // it outlasts the job
@@ -81,6 +81,8 @@ func (e *entry) erase(c *command.Erase) (*command.Result, error) {
 		return e.resumeGroup(job, &command.ResumeGroup{Job: job.id, Group: what.GroupPause})
 	case *command.Erase_GroupSchedule:
 		return e.unscheduleGroup(job, &command.UnscheduleGroup{Job: job.id, Group: what.GroupSchedule})
+	case *command.Erase_BareKey:
+		return e.eraseBareKey(job, what.BareKey)
 	case *command.Erase_DeletedJob:
 		return e.eraseDeletedJob(job)
 	}

@@ -70,19 +70,31 @@ func (s *session) wantsRest(needs nodeNeeds, now int64) bool {
 	})
 }
 
-// rests reports whether a node gets no attempts with these needs now. If all that can run them fail, the
-// cause is not the node, and none rests.
+// rests reports whether a node gets no attempts with these needs now, because a fitter one can run them. If all
+// fail, the cause is not the node, and none rests.
 func (e *entry) rests(sess *session, needs nodeNeeds) bool {
-	if !sess.wantsRest(needs, e.now) {
+	own := sess.unfitness(needs, e.now)
+	if own == 0 {
 		return false
 	}
 	for node, other := range e.m.sessions {
 		takesWork := other.Capacity > 0 && !other.Held
-		if takesWork && other.canRun(node, needs) && !other.hasDeclined(needs) && !other.wantsRest(needs, e.now) {
+		if takesWork && other.canRun(node, needs) && !other.hasDeclined(needs) && other.unfitness(needs, e.now) < own {
 			return true
 		}
 	}
 	return false
+}
+
+// unfitness ranks a full disk below failures, because such a node cannot save a step, and soon falls behind.
+func (s *session) unfitness(needs nodeNeeds, now int64) int {
+	switch {
+	case s.DiskFull:
+		return 2
+	case s.wantsRest(needs, now):
+		return 1
+	}
+	return 0
 }
 
 // failuresOn counts the attempts of an execution that have failed on a node, as far as its history has them.

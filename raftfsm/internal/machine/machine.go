@@ -285,6 +285,8 @@ func (e *entry) applyClusterWide(c *command.Command) (*command.Result, error) {
 		return e.checkRate(b.CheckRate)
 	case *command.Command_PruneEvents:
 		return e.pruneEvents(b.PruneEvents)
+	case *command.Command_Shed:
+		return e.shed(b.Shed)
 	case *command.Command_PruneExpired:
 		return e.pruneExpired(b.PruneExpired)
 	case *command.Command_BeginErasure:

@@ -31,6 +31,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 		next.load = old.load // it still has its attempts
 		next.Limits = old.Limits
 		next.Trial = old.Trial
+		next.DiskFull = old.DiskFull
 		if old.Lease != c.Lease { // that says nothing about its health
 			next.Held = old.Held
 			next.Failing = old.Failing
@@ -183,16 +184,17 @@ func statusWithoutNode(x *store.Execution) store.Status {
 
 // setUnschedulable sets whether a node receives no new attempts (Held), because it has missed lease
 // renewals. Its running attempts continue. The command is stale if the leader has changed, or the node
-// has restarted or expired. A new session is always schedulable.
+// has restarted or expired. A new session is always schedulable. It also notes whether the node's disk is full.
 func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || sess.Expired || c.Term != e.applied.Term {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if sess.Held == c.Held {
+	if sess.Held == c.Held && sess.DiskFull == c.DiskFull {
 		return &command.Result{}, nil
 	}
 	setValue(e, &sess.Held, c.Held)
+	setValue(e, &sess.DiskFull, c.DiskFull)
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, sess.Session)
 }
 

@@ -135,7 +135,7 @@ func (e *entry) forgetRemovedSuccess(job *jobState, x *store.Execution) error {
 		return nil
 	}
 	old, err := e.tx.Execution(job.id, x.PreviousSuccessUpTo)
-	if err == nil && old == nil {
+	if err == nil && (old == nil || old.OutputShed) {
 		x.PreviousSuccessUpTo = ""
 		job.state.SuccessRemoved = true
 	}

@@ -39,7 +39,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	return res, e.finishPrune(job, c, res)
 }
 
-// finishPrune removes old records of who changed a job (audit records), notes that in res, and saves the
+// finishPrune removes old records of who changed a job (audit records) and old bare keys, notes that in res, and saves the
 // job. A job that was deleted before the age limit is removed instead, once its history is empty.
 func (e *entry) finishPrune(job *jobState, c *command.Prune, res *command.Result) error {
 	deletedLongAgo := job.deletedBefore(c.Before)
@@ -48,8 +48,13 @@ func (e *entry) finishPrune(job *jobState, c *command.Prune, res *command.Result
 	if err != nil {
 		return err
 	}
-	res.Changed = res.Changed || removed > 0
-	if removed == pruneLimit(c) {
+	expired, err := e.expireBareKeys(job, c.Before, pruneLimit(c))
+	if err != nil {
+		return err
+	}
+	anyLeft = anyLeft || job.state.BareKeys > 0
+	res.Changed = res.Changed || removed+expired > 0
+	if max(removed, expired) == pruneLimit(c) {
 		res.Count = pruneAgain
 	}
 	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && job.state.PausedGroups == 0 && job.state.GroupSchedules == 0 && !anyLeft

@@ -408,6 +408,10 @@ func (v *varied) correct() *command.Command {
 }
 
 func (v *varied) prune() *command.Command {
+	if v.level() >= command.Level8 && v.oneIn(2) {
+		shed := &command.Shed{Executions: v.pruneExpired(never).GetPruneExpired().Executions, OnlyDetails: v.oneIn(3)}
+		return &command.Command{Body: &command.Command_Shed{Shed: shed}}
+	}
 	if v.level() >= command.Level6 && v.oneIn(2) {
 		return v.pruneExpired(oneOf(v, v.now, v.now-10*second))
 	}

@@ -109,7 +109,7 @@ func (e *entry) slotsForStandby(job *jobState, node string) (int64, error) {
 	sess := e.m.sessions[node]
 	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	// A key with a rate has windows, which need the time of each start.
-	if err != nil || len(keyRecord.Windows) > 0 || sess == nil || !runsJobs(sess.Session) || sess.Held {
+	if err != nil || len(keyRecord.Windows) > 0 || sess == nil || !runsJobs(sess.Session) || sess.Held || sess.DiskFull {
 		return 0, err
 	}
 	var slots, ofKey int64

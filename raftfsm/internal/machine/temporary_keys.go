@@ -11,9 +11,8 @@ import (
 // temporaryKeyLife after its end, whatever the limits are. After that, the key protects nothing, and is removed with
 // the record. So the record is indexed like a trigger with a time, and needs no write when the key expires.
 
-// temporaryKeyLife is longer than elections and deployments take. If a call is repeated even later, refuseLateRepeat
-// keeps it from running twice.
-const temporaryKeyLife = 15 * minute
+// If a call is repeated after temporaryKeyLife, refuseLateRepeat keeps it from running twice.
+const temporaryKeyLife = command.TemporaryKeyLife
 
 // isKeptByTemporaryKey reports whether the record of an ended execution is too young to be removed.
 func (e *entry) isKeptByTemporaryKey(x *store.Execution) bool {

@@ -212,6 +212,9 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			RatePerGroup: p.int(a, "group-rate"),
 			Retry:        &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
+		if rec.GetDeleted() {
+			put.BaseVersion = 0
+		}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
 	case "schedule":
 		return scheduleCommand(&command.ScheduleGroup{
@@ -280,7 +283,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "resolve":
 		return &command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}}}
 	case "hold", "release":
-		return &command.Command{Body: &command.Command_Hold{Hold: &command.Hold{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a), Held: verb == "hold"}}}
+		return &command.Command{Body: &command.Command_Hold{Hold: &command.Hold{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a), Held: verb == "hold", DiskFull: a["disk"] == "full"}}}
 	case "limit": // jobs=job:attempts,job:attempts
 		limit := &command.LimitJobs{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}
 		for _, l := range labels(a["jobs"]) {
@@ -347,6 +350,8 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 			prune.Executions = append(prune.Executions, store.JoinID(name.Key, store.ScheduledKey(seconds(p.number(name.Value)), rec.GetGeneration())))
 		}
 		return &command.Command{Body: &command.Command_PruneExpired{PruneExpired: prune}}
+	case "shed":
+		return &command.Command{Body: &command.Command_Shed{Shed: &command.Shed{Executions: strings.Split(a["ids"], ",")}}}
 	case "begin-erasure":
 		return &command.Command{Body: &command.Command_BeginErasure{BeginErasure: &command.BeginErasure{}}}
 	case "erase":
@@ -441,6 +446,9 @@ func (p *player) show(job string) {
 		}
 		if st.WaitingTriggers > 0 {
 			fmt.Fprintf(&p.out, "  %d triggers wait, the next one is looked at %s\n", st.WaitingTriggers, short(st.NextTrigger))
+		}
+		if st.BareKeys > 0 {
+			fmt.Fprintf(&p.out, "  %d bare keys\n", st.BareKeys)
 		}
 		if st.CatchingUp {
 			fmt.Fprintf(&p.out, "  catching up, %d so far\n", st.CaughtUp)

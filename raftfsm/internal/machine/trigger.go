@@ -159,6 +159,8 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 		}
 		if ref != nil {
 			exec = ref.Execution
+		} else if answer, err := e.findByBareKey(job, c.Key); answer != nil || err != nil {
+			return answer, err
 		}
 	}
 	x, err := e.tx.Execution(job.id, exec)

@@ -10,7 +10,7 @@ type Files struct {
 	Buffers int64 // other files of the state, commits that are about to be written, and a backup that is being restored
 	Log     int64
 	Newest  int64 // snapshot
-	Older   int64 // snapshots
+	Older   int64 // snapshots, and damaged states that have been rebuilt
 	Copies  int64 // snapshots, states and logs that are being written or removed
 
 	Emptied bool // EmptyNewest or DropLog has left no usable snapshot
