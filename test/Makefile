@@ -60,6 +60,12 @@ SCALE ?= 1
 memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items
 	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -scale $(SCALE)
 
+DAYS ?= 365
+.PHONY: year
+year: # a service with default options on a volume of 1 GiB, for DAYS days of virtual time; "go test" has a small one
+	unshare --mount --map-root-user sh -c 'volume=$$(mktemp -d) && trap "umount $$volume; rmdir $$volume" EXIT && mount -t tmpfs -o size=1g none $$volume && \
+		$(GO) test ./operation -count=1 -timeout 4h -v -run TestYear -year-volume $$volume -year-days $(DAYS)'
+
 soak: # 1,000 jobs each second
 	$(FAULTS) -run TestSoak -soak $(SOAK)
 

@@ -29,6 +29,7 @@ jobs:
           - backups
           - week
           - guest
+          - year
           - oracle replay sim
           - mutants
           - fuzz
