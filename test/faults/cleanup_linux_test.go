@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -54,14 +55,7 @@ func TestCleanupOnFullDisk(t *testing.T) {
 	}
 	c.kill()
 	for range 2 { // it starts and stops with less free space than the log of a memtable takes
-		if err := fill.fill(rng); err != nil {
-			t.Fatal(err)
-		}
-		info, err := os.Stat(fill.path)
-		if err == nil {
-			err = os.Truncate(fill.path, info.Size()-12<<20)
-		}
-		if err != nil {
+		if err := errors.Join(fill.fill(rng), fill.leave(12<<20)); err != nil {
 			t.Fatal(err)
 		}
 		c = startCleanup(t, vol.dir)
@@ -91,6 +85,20 @@ func TestCleanupOnFullDisk(t *testing.T) {
 	c.order(t, "stop")
 	if err := c.cmd.Wait(); err != nil {
 		t.Error(err)
+	}
+}
+
+// leave shortens the filler until an ordinary user has so many free bytes.
+func (f filler) leave(bytes uint64) error {
+	for {
+		var volume syscall.Statfs_t
+		info, err := os.Stat(f.path)
+		if err := errors.Join(err, syscall.Statfs(f.path, &volume)); err != nil || volume.Bavail*uint64(volume.Frsize) >= bytes {
+			return err
+		}
+		if err := os.Truncate(f.path, info.Size()-1<<20); err != nil {
+			return err
+		}
 	}
 }
 

@@ -68,7 +68,7 @@ func (s *service) setUp() {
 	for i := range s.customers {
 		s.Must(errorOf(s.Schedule(s.Ctx, "bill", fmt.Sprint("customer/", i), chronos.Cron(fmt.Sprintf("0 %d * * *", i%s.batchesPerDay())), nil)))
 	}
-	s.start()
+	s.restart()
 }
 
 func mailOf(day, number int) chronos.TriggerRequest {
@@ -125,7 +125,10 @@ func (s *service) needs() map[string]int64 {
 func (s *service) restart() time.Duration {
 	var began, ended syscall.Timeval // time.Now is virtual
 	s.Must(syscall.Gettimeofday(&began))
-	s.StopFor(0)
+	s.Stop()
+	next, err := rig.New(s.T, s.Opts) // Open would keep each closed scheduler in memory until the test ends
+	s.Must(err)
+	s.Scheduler = next
 	s.start()
 	s.Must(syscall.Gettimeofday(&ended))
 	return time.Duration(ended.Nano() - began.Nano())
@@ -149,6 +152,7 @@ func TestYear(t *testing.T) {
 	testhook.Of(&options).Clock = &s.clock
 	rig.InMemory(t, options, func(r *rig.Node) {
 		s.Node = r
+		defer r.Stop()
 		s.setUp()
 		peak := map[string]int64{}
 		for day := 1; day <= *yearDays; day++ {
@@ -165,7 +169,7 @@ func TestYear(t *testing.T) {
 					t.Errorf("day %d: %d %s, and at most %d in the first months", day, now, what, peak[what])
 				}
 			}
-			if day%60 == 0 {
+			if day%30 == 0 {
 				t.Logf("day %d: a restart takes %v", day, s.restart())
 			}
 		}
