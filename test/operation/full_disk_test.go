@@ -312,3 +312,24 @@ func TestAttemptEndsOnAFollowerWithAFullDisk(t *testing.T) {
 		}
 	})
 }
+
+func TestMajorityOfFullDisksRefusesForCertain(t *testing.T) {
+	t.Parallel()
+	full := fillableDisks(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		leader, sound := c.Leader(), c.Follower()
+		defer full.Store(nil)
+		for _, isFull := range []func(string) bool{
+			func(node string) bool { return node != sound && node != leader },
+			func(node string) bool { return node != sound },
+		} {
+			full.Store(&isFull)
+			_ = c.Nodes[sound].Sync(t.Context()) // a node notices its disk with a write
+			time.Sleep(2 * time.Second)
+		}
+		_, err := c.Nodes[sound].TryLock(t.Context(), "lock")
+		if !errors.Is(err, chronos.ErrDiskFull) || errors.Is(err, chronos.ErrUncertain) || c.Leader() != leader {
+			t.Errorf("%s leads after %s; TryLock: %v", c.Leader(), leader, err)
+		}
+	})
+}

@@ -184,8 +184,7 @@ func TestLockAfterCrash(t *testing.T) {
 	})
 }
 
-// A leader whose disk is full refuses a lock at once, and for certain, also when another
-// node asks: who asked does not have it.
+// A leader whose disk is full refuses a lock at once, and for certain. Another node gets it from the next leader.
 func TestLockFullDisk(t *testing.T) {
 	rig.PromptFollowers(t)
 	full := rig.FullDisks(t)
@@ -193,14 +192,12 @@ func TestLockFullDisk(t *testing.T) {
 		time.Sleep(time.Second)
 		leader, other := c.Leader(), c.Follower()
 		full.Store(&leader)
-		for _, node := range []string{leader, other} {
-			begun := time.Now()
-			_, err := c.Nodes[node].TryLock(t.Context(), "lock")
-			if !errors.Is(err, chronos.ErrDiskFull) || errors.Is(err, chronos.ErrUncertain) || time.Since(begun) > 100*time.Millisecond {
-				t.Errorf("TryLock on %s: %v after %v", node, err, time.Since(begun))
-			}
+		defer full.Store(nil)
+		begun := time.Now()
+		_, err := c.Nodes[leader].TryLock(t.Context(), "lock")
+		if !errors.Is(err, chronos.ErrDiskFull) || errors.Is(err, chronos.ErrUncertain) || time.Since(begun) > 100*time.Millisecond {
+			t.Errorf("TryLock: %v after %v", err, time.Since(begun))
 		}
-		full.Store(nil)
 		l, err := c.Nodes[other].TryLock(t.Context(), "lock")
 		if err != nil {
 			t.Fatal(err)
