@@ -115,6 +115,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutCarriedOn":  func(tx *store.Tx) error { return tx.PutCarriedOn(math.MaxInt64) },
 		"PutLoading":    func(tx *store.Tx) error { return tx.PutLoading(&store.Loading{}) },
 		"PutLock":       func(tx *store.Tx) error { return tx.PutLock(store.TargetKey(id, node), &store.Lock{}) },
+		"PutBareKey":    func(tx *store.Tx) error { return tx.PutBareKey(id, &store.BareKey{Hash: store.BareHash("k")}) },
 		"PutPayload":    func(tx *store.Tx) error { return tx.PutPayload(id, exec, nil) },
 		"PutPlaces":     func(tx *store.Tx) error { return tx.PutPlaces(strings.Repeat("k", maxKeyName), &store.Places{}) },
 		"PutResults":    func(tx *store.Tx) error { return tx.PutResults(math.MaxUint64, &store.Answers{}) },

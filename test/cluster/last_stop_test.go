@@ -17,8 +17,8 @@ func TestCloseDoesNotWaitForAnAbandonedCall(t *testing.T) {
 		if err := c.EndRun(node); err != nil {
 			t.Fatal(err)
 		}
-		c.Net.DelayData("addr-"+c.Leader(), "addr-"+node, 10*time.Millisecond)
-		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond) // after the answer, before the news of the commit
+		c.Net.Silence("addr-"+c.Leader(), "addr-"+node) // the answer arrives, but not the entry
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_, err := s.Put(ctx, chronos.Job{ID: "job", Handler: "h"})
 		rig.WantError(t, err, chronos.ErrUncertain)
