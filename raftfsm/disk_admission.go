@@ -36,7 +36,7 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 	var r spaceReading
 	err := n.waitWhile(ctx, func() bool {
 		r = n.currentReading()
-		return r.undecided && n.refusesAny(cmds, r.isFull)
+		return r.undecided && !n.DiskFull() && n.refusesAny(cmds, r.isFull)
 	})
 	if err != nil {
 		return nil, err
@@ -248,11 +248,13 @@ func (r *spaceReading) cutsFailures() bool {
 func (r *spaceReading) warning() *Warning {
 	room := r.room
 	node := r.roomNode
+	bytes := r.state.Kept()
 	effect := "new work is refused"
 	switch {
 	case r.isFull:
 		room = r.ownRoom
 		node = r.node
+		bytes = r.state.Bytes
 		effect = "new work, checkpoints and large outputs are refused, and schedules and failed attempts wait"
 	case !r.refuses:
 		return nil
@@ -264,7 +266,7 @@ func (r *spaceReading) warning() *Warning {
 	return &Warning{
 		Kind: NoRoom, Nodes: []string{node},
 		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d due and %d delayed or sleeping executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
-			effect, r.state.Kept()>>20, r.state.Unfinished, r.delayed, node, r.state.Limit(room)>>20),
+			effect, bytes>>20, r.state.Unfinished, r.delayed, node, r.state.Limit(room)>>20),
 		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive them (canceled ones with --status canceled), erase them, or shorten Retention.Age",
 	}
 }

@@ -60,7 +60,7 @@ func (n *Node) applySurvey(r *spaceReading) (isRecent bool) {
 	isRecent = drift <= s.bytes/32
 	isOld := age > surveyLasts || (logged > 0 && age >= max(surveyRest*s.took, time.Second))
 	mayWarn := s.kept+drift > warnsFrom
-	mayShed := r.state.Excess(r.room) > 0 && n.IsLeader() && age >= max(2*s.took, time.Second/4)
+	mayShed := r.state.Excess(r.room) > 0 && n.IsLeader() && !n.DiskFull() && age >= max(2*s.took, time.Second/4)
 	if mayShed || (mayWarn && (!isRecent || isOld)) {
 		signal(n.space.surveyDue)
 	}

@@ -29,7 +29,7 @@ var errNothingFreed = errors.New("the files are no smaller after they were writt
 func (n *Node) reclaimSpace(ctx context.Context) {
 	check := time.NewTicker(bloatCheckEvery)
 	defer check.Stop()
-	var failing lasting.Condition
+	failing := lasting.Condition{Patience: reclaimRetryMin} // in a burst, the first try often fails
 	var bloat bloatCheck
 	for pause := reclaimRetryMin; ; {
 		work := n.relieveTightDisk

@@ -185,7 +185,8 @@ func (n *Node) decideOnNewWork(r *spaceReading, sizeIsKnown, didRefuse bool) {
 	isCertain := sizeIsKnown && (n.applySurvey(r) || didRefuse)
 	isTooLarge := r.state.Refuses(r.room, didRefuse)
 	r.refuses = isTooLarge && isCertain
-	r.undecided = !r.refuses && (isTooLarge || r.state.Overflows(r.room))
+	canShed := !n.DiskFull()
+	r.undecided = !r.refuses && (isTooLarge || (canShed && r.state.Overflows(r.room)))
 }
 
 // countUnfinished returns how many unfinished executions are due, and how many wait for their start time or sleep.

@@ -362,3 +362,22 @@ func TestClusterShedsByTheRoomOfItsMajority(t *testing.T) {
 		})
 	}
 }
+
+func TestCallDoesNotWaitForHistoryThatCannotBeShed(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, room *atomic.Int64) {
+		r.MustHandle(fetchPage)
+		r.MustPut(chronos.Job{ID: "pages"})
+		r.Start()
+		r.Must(runItems(r, "pages", manyPages/2, chronos.TriggerRequest{}))
+		room.Store(manyPages / 4 * pageBytes) // another program fills the volume
+		time.Sleep(2 * time.Minute)
+		began := time.Now()
+		rig.WantError(r.T, runItems(r, "pages", 1, chronos.TriggerRequest{}), chronos.ErrDiskFull)
+		if waited := time.Since(began); waited > time.Second {
+			r.T.Errorf("Trigger has waited for %v", waited)
+		}
+		room.Store(smallRoom)
+		time.Sleep(2 * time.Second)
+		r.MustTrigger("pages", chronos.TriggerRequest{})
+	})
+}
