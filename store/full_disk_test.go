@@ -206,3 +206,23 @@ func TestFullDiskAtClose(t *testing.T) {
 		t.Fatal(s.Index(), s.Unclean())
 	}
 }
+
+// Badger's log has no blocks after such a start, so Close needs room for the commits twice.
+func TestCloseAfterAStartOnAFullDisk(t *testing.T) {
+	dir, d := fastDir(t), newVolume(1<<30)
+	o := Options{Dir: dir, Guard: guardOn(t, dir, d)}
+	closeStore(t, open(t, o))
+	d.free.Store(3 << 20)
+	s, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, item := range []string{"a", "b"} {
+		change(t, s, func(tx *Tx) error { return tx.PutPayload("job", item, make([]byte, 700_000)) })
+	}
+	if err := s.Close(); !errors.Is(err, ErrDiskFull) {
+		t.Errorf("with room for them once: %v", err)
+	}
+	d.free.Store(5 << 20)
+	closeStore(t, s)
+}

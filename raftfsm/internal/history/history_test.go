@@ -1,8 +1,13 @@
 package history
 
 import (
+	"errors"
 	"math/rand/v2"
 	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
 )
 
 func TestWaterlineFreesWhatIsAskedFor(t *testing.T) {
@@ -21,6 +26,39 @@ func TestWaterlineFreesWhatIsAskedFor(t *testing.T) {
 		}
 		if freed < min(want, sum) || freed >= min(want, sum)+int64(len(sizes)) {
 			t.Fatalf("cutting %d to %d frees %d, want %d", sizes, line, freed, want)
+		}
+	}
+}
+
+func TestOldEventsAreHistory(t *testing.T) {
+	state, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	const now = int64(time.Hour)
+	tx := state.Begin()
+	for i, age := range []time.Duration{3 * time.Minute, 2 * time.Minute, 2 * time.Second, 0} {
+		list := store.AppendEvent(nil, &store.Event{}, &store.Event{At: now - int64(age), Job: "job"})
+		err = errors.Join(err, tx.PutEvents(uint64(i+1), &store.Events{Count: 1, List: list}))
+	}
+	var found *Survey
+	err = errors.Join(err, tx.Commit(), state.View(func(r *store.Reader) (err error) {
+		found, err = Take(t.Context(), r, now, false)
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, round := range []Round{{}, {Bytes: 1}, {Bytes: found.Bytes}, {Bytes: found.Bytes, Urgent: true}} {
+		through := 0
+		round.Survey, round.View = found, state.View
+		round.Commit = func(c *command.Command) (*command.Result, error) {
+			through = int(c.GetPruneEvents().Through)
+			return &command.Result{}, nil
+		}
+		if err := round.Run(); err != nil || through != want || round.Shed != want {
+			t.Errorf("%d events go, and %d are counted, want %d; %v", through, round.Shed, want, err)
 		}
 	}
 }
