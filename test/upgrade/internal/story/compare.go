@@ -110,7 +110,9 @@ func (j *jobComparison) compareItems() {
 // and the due times that an allowed delay skips.
 func (j *jobComparison) mayBeUnlucky() (count int) {
 	for name, is := range j.is.Items {
-		if !is.wasUnlucky() && j.was.item(name).wasUnlucky() {
+		was := j.was.item(name)
+		isRescued := is.succeeded() && was.Status == chronos.StatusLost // its repeat may take the turn of another
+		if isRescued || !is.wasUnlucky() && was.wasUnlucky() {
 			count++
 		}
 	}
