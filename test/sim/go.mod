@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20270101075356-c1b816e70a69
+	github.com/chronos-go/chronos v0.0.0-20270101085041-33a39206f161
 )
 
 require (
