@@ -42,7 +42,7 @@ func (g *Guard) measureFloorLocked(free, total uint64) floor {
 	}
 	own := UsageBelow(g.dir)
 	g.floor = floor{bytes: min(g.minFree, max((own+int64(free))/floorShare, leastFloor))}
-	if fillsVolume := 2*own >= int64(total-free); fillsVolume {
+	if 2*own >= int64(total-free) { // Chronos itself fills the volume
 		g.floor.loan = loanOf(g.floor.bytes)
 	}
 	g.measuredAt = time.Now()

@@ -51,7 +51,7 @@ func (j *journal) has(matches func(*entry) bool) bool {
 
 // isLoggedBy reports whether a node writes the lines about a finding. The leader writes all but those about other nodes' insides.
 func (f *Finding) isLoggedBy(n *Node) bool {
-	if isLocal := f.Code == DiskLow || f.Code == Stuck; isLocal {
+	if f.Code == DiskLow || f.Code == Stuck {
 		return f.Subject.Node == n.Name
 	}
 	return n.Leads && !slices.Contains(loggedElsewhere, f.Code)

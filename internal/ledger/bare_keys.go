@@ -18,7 +18,7 @@ func ShedSuccess(r *store.Reader, job, exec, key string) (_ *store.Execution, er
 	var k *store.BareKey
 	if key != "" {
 		k, err = r.BareKey(job, store.BareHash(key))
-	} else if isItem := strings.HasPrefix(exec, store.ExecutionKey(due, store.Origin_ORIGIN_TRIGGER, "")); isItem {
+	} else if strings.HasPrefix(exec, store.ExecutionKey(due, store.Origin_ORIGIN_TRIGGER, "")) { // only items have keys
 		err = r.BareKeys(job, due-clockSlack, func(next *store.BareKey) bool {
 			k = next
 			return k.Execution != exec

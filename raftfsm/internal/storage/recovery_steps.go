@@ -18,7 +18,7 @@ import (
 // raft.db comes last, because it completes the directory.
 func (r *recovery) carryOutPlan() error {
 	p := r.plan
-	if writesFiles := p.whyQuarantineState != "" || p.restore || p.newLog || p.needsSnapshotOfState; writesFiles {
+	if p.whyQuarantineState != "" || p.restore || p.newLog || p.needsSnapshotOfState { // these repairs write large files
 		if err := r.guard.Check(); err != nil {
 			return err
 		}
