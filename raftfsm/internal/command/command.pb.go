@@ -198,6 +198,8 @@ type Command struct {
 	//	*Command_UnscheduleGroup
 	//	*Command_Dismiss
 	//	*Command_Shed
+	//	*Command_MakeUp
+	//	*Command_KeepPayload
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -705,6 +707,24 @@ func (x *Command) GetShed() *Shed {
 	return nil
 }
 
+func (x *Command) GetMakeUp() *MakeUp {
+	if x != nil {
+		if x, ok := x.Body.(*Command_MakeUp); ok {
+			return x.MakeUp
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetKeepPayload() *KeepPayload {
+	if x != nil {
+		if x, ok := x.Body.(*Command_KeepPayload); ok {
+			return x.KeepPayload
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -897,6 +917,14 @@ type Command_Shed struct {
 	Shed *Shed `protobuf:"bytes,200,opt,name=shed,proto3,oneof"`
 }
 
+type Command_MakeUp struct {
+	MakeUp *MakeUp `protobuf:"bytes,201,opt,name=make_up,json=makeUp,proto3,oneof"`
+}
+
+type Command_KeepPayload struct {
+	KeepPayload *KeepPayload `protobuf:"bytes,202,opt,name=keep_payload,json=keepPayload,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -990,6 +1018,10 @@ func (*Command_UnscheduleGroup) isCommand_Body() {}
 func (*Command_Dismiss) isCommand_Body() {}
 
 func (*Command_Shed) isCommand_Body() {}
+
+func (*Command_MakeUp) isCommand_Body() {}
+
+func (*Command_KeepPayload) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -1090,6 +1122,7 @@ type Put struct {
 	RollbackTo    uint64                 `protobuf:"varint,10,opt,name=rollback_to,json=rollbackTo,proto3" json:"rollback_to,omitempty"`
 	BaseWithdrawn uint64                 `protobuf:"varint,11,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"` // schedule.withdrawn it saw: the span leaves out due times that had a record then
 	MovedDue      int64                  `protobuf:"varint,20,opt,name=moved_due,json=movedDue,proto3" json:"moved_due,omitempty"`                // what base_due has become in another zone; a SkipRun moves with it. From feature level 6 on
+	ReturnsFrom   uint64                 `protobuf:"varint,21,opt,name=returns_from,json=returnsFrom,proto3" json:"returns_from,omitempty"`       // the version that has retired or removed the job, which goes on as the same; 0 = none. From feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1197,6 +1230,13 @@ func (x *Put) GetBaseWithdrawn() uint64 {
 func (x *Put) GetMovedDue() int64 {
 	if x != nil {
 		return x.MovedDue
+	}
+	return 0
+}
+
+func (x *Put) GetReturnsFrom() uint64 {
+	if x != nil {
+		return x.ReturnsFrom
 	}
 	return 0
 }
@@ -1930,6 +1970,7 @@ type ScheduleGroup struct {
 	BaseDue        int64   `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
 	PausedThrough  int64   `protobuf:"varint,10,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // as in Fire
 	FirstSkipped   int64   `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`    // that of the GroupSchedule, in the new zone
+	KeepPayload    bool    `protobuf:"varint,12,opt,name=keep_payload,json=keepPayload,proto3" json:"keep_payload,omitempty"`       // an existing schedule keeps the payload that it has. From feature level 8 on
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2039,6 +2080,13 @@ func (x *ScheduleGroup) GetFirstSkipped() int64 {
 		return x.FirstSkipped
 	}
 	return 0
+}
+
+func (x *ScheduleGroup) GetKeepPayload() bool {
+	if x != nil {
+		return x.KeepPayload
+	}
+	return false
 }
 
 // UnscheduleGroup removes the schedule of a group. From feature level 7 on.
@@ -5004,6 +5052,171 @@ func (x *Redrive) GetQueue() bool {
 	return false
 }
 
+// MakeUp runs what a record says has never run: due times, or runs after other jobs. Result.count is how many. From
+// feature level 8 on.
+type MakeUp struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Job       string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	InBulk    bool                   `protobuf:"varint,3,opt,name=in_bulk,json=inBulk,proto3" json:"in_bulk,omitempty"` // refuse a record that was dismissed since the proposer has read it
+	// Of a record for a range. The due times before and after those that run stay on record.
+	Due           []int64 `protobuf:"varint,4,rep,packed,name=due,proto3" json:"due,omitempty"` // consecutive ones, oldest first
+	CountBefore   uint64  `protobuf:"varint,5,opt,name=count_before,json=countBefore,proto3" json:"count_before,omitempty"`
+	LastBefore    int64   `protobuf:"varint,6,opt,name=last_before,json=lastBefore,proto3" json:"last_before,omitempty"`
+	FirstAfter    int64   `protobuf:"varint,7,opt,name=first_after,json=firstAfter,proto3" json:"first_after,omitempty"` // 0 = the proposer saw none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MakeUp) Reset() {
+	*x = MakeUp{}
+	mi := &file_raftfsm_command_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MakeUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MakeUp) ProtoMessage() {}
+
+func (x *MakeUp) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MakeUp.ProtoReflect.Descriptor instead.
+func (*MakeUp) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *MakeUp) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *MakeUp) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *MakeUp) GetInBulk() bool {
+	if x != nil {
+		return x.InBulk
+	}
+	return false
+}
+
+func (x *MakeUp) GetDue() []int64 {
+	if x != nil {
+		return x.Due
+	}
+	return nil
+}
+
+func (x *MakeUp) GetCountBefore() uint64 {
+	if x != nil {
+		return x.CountBefore
+	}
+	return 0
+}
+
+func (x *MakeUp) GetLastBefore() int64 {
+	if x != nil {
+		return x.LastBefore
+	}
+	return 0
+}
+
+func (x *MakeUp) GetFirstAfter() int64 {
+	if x != nil {
+		return x.FirstAfter
+	}
+	return 0
+}
+
+// KeepPayload gives an execution the payload of its job or schedule as its attempt has got it, for as long as it has
+// a checkpoint. From feature level 8 on.
+type KeepPayload struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Payload       []byte                 `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepPayload) Reset() {
+	*x = KeepPayload{}
+	mi := &file_raftfsm_command_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepPayload) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepPayload) ProtoMessage() {}
+
+func (x *KeepPayload) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepPayload.ProtoReflect.Descriptor instead.
+func (*KeepPayload) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *KeepPayload) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *KeepPayload) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *KeepPayload) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *KeepPayload) GetPayload() []byte {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5013,7 +5226,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5025,7 +5238,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +5251,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 // Result is the answer to one command.
@@ -5060,7 +5273,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5072,7 +5285,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5085,7 +5298,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Result) GetCode() Code {
@@ -5169,7 +5382,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5181,7 +5394,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5194,7 +5407,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5226,7 +5439,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5451,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5464,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5309,7 +5522,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5321,7 +5534,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5334,7 +5547,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -5384,7 +5597,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5396,7 +5609,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5409,7 +5622,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -5499,7 +5712,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5511,7 +5724,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5524,7 +5737,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Heard) GetNode() string {
@@ -5589,7 +5802,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd4\x17\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd3\x18\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -5649,7 +5862,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0eschedule_group\x18\xaa\x01 \x01(\v2!.chronos.raftfsm.v1.ScheduleGroupH\x00R\rscheduleGroup\x12Q\n" +
 	"\x10unschedule_group\x18\xab\x01 \x01(\v2#.chronos.raftfsm.v1.UnscheduleGroupH\x00R\x0funscheduleGroup\x128\n" +
 	"\adismiss\x18\xb4\x01 \x01(\v2\x1b.chronos.raftfsm.v1.DismissH\x00R\adismiss\x12/\n" +
-	"\x04shed\x18\xc8\x01 \x01(\v2\x18.chronos.raftfsm.v1.ShedH\x00R\x04shedB\x06\n" +
+	"\x04shed\x18\xc8\x01 \x01(\v2\x18.chronos.raftfsm.v1.ShedH\x00R\x04shed\x126\n" +
+	"\amake_up\x18\xc9\x01 \x01(\v2\x1a.chronos.raftfsm.v1.MakeUpH\x00R\x06makeUp\x12E\n" +
+	"\fkeep_payload\x18\xca\x01 \x01(\v2\x1f.chronos.raftfsm.v1.KeepPayloadH\x00R\vkeepPayloadB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -5657,7 +5872,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x120\n" +
 	"\x06status\x18\x05 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\x120\n" +
-	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\x8d\x03\n" +
+	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\xb0\x03\n" +
 	"\x03Put\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12<\n" +
 	"\n" +
@@ -5674,7 +5889,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x04R\n" +
 	"rollbackTo\x12%\n" +
 	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\x12\x1b\n" +
-	"\tmoved_due\x18\x14 \x01(\x03R\bmovedDue\"\xb8\x02\n" +
+	"\tmoved_due\x18\x14 \x01(\x03R\bmovedDue\x12!\n" +
+	"\freturns_from\x18\x15 \x01(\x04R\vreturnsFrom\"\xb8\x02\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
@@ -5743,7 +5959,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\x83\x03\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xa6\x03\n" +
 	"\rScheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
@@ -5756,7 +5972,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bbase_due\x18\t \x01(\x03R\abaseDue\x12%\n" +
 	"\x0epaused_through\x18\n" +
 	" \x01(\x03R\rpausedThrough\x12#\n" +
-	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\"\x88\x01\n" +
+	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\x12!\n" +
+	"\fkeep_payload\x18\f \x01(\bR\vkeepPayload\"\x88\x01\n" +
 	"\x0fUnscheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
@@ -5986,7 +6203,22 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
 	"\n" +
 	"start_over\x18\x03 \x01(\bR\tstartOver\x12\x14\n" +
-	"\x05queue\x18\x14 \x01(\bR\x05queue\"\t\n" +
+	"\x05queue\x18\x14 \x01(\bR\x05queue\"\xc8\x01\n" +
+	"\x06MakeUp\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x17\n" +
+	"\ain_bulk\x18\x03 \x01(\bR\x06inBulk\x12\x10\n" +
+	"\x03due\x18\x04 \x03(\x03R\x03due\x12!\n" +
+	"\fcount_before\x18\x05 \x01(\x04R\vcountBefore\x12\x1f\n" +
+	"\vlast_before\x18\x06 \x01(\x03R\n" +
+	"lastBefore\x12\x1f\n" +
+	"\vfirst_after\x18\a \x01(\x03R\n" +
+	"firstAfter\"m\n" +
+	"\vKeepPayload\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x18\n" +
+	"\apayload\x18\x04 \x01(\fR\apayload\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +
@@ -6063,7 +6295,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -6119,29 +6351,31 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Checkpoint)(nil),       // 51: chronos.raftfsm.v1.Checkpoint
 	(*ReportProgress)(nil),   // 52: chronos.raftfsm.v1.ReportProgress
 	(*Redrive)(nil),          // 53: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 54: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 55: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 56: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 57: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 58: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 59: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 60: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 61: chronos.store.v1.Notable
-	(store.Status)(0),        // 62: chronos.store.v1.Status
-	(store.Reason)(0),        // 63: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 64: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 65: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 66: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 67: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 68: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 69: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 70: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 71: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 72: chronos.store.v1.AttemptLog
+	(*MakeUp)(nil),           // 54: chronos.raftfsm.v1.MakeUp
+	(*KeepPayload)(nil),      // 55: chronos.raftfsm.v1.KeepPayload
+	(*Barrier)(nil),          // 56: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 57: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 58: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 59: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 60: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 61: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 62: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 63: chronos.store.v1.Notable
+	(store.Status)(0),        // 64: chronos.store.v1.Status
+	(store.Reason)(0),        // 65: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 66: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 67: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 68: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 69: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 70: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 71: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 72: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 73: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 74: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	61, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	63, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -6157,7 +6391,7 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	41, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	44, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
 	53, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	54, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	56, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	28, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	32, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	33, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -6189,43 +6423,45 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	14, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
 	15, // 47: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
 	46, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	62, // 49: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	63, // 50: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	64, // 51: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 52: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 53: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 54: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 55: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 56: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	65, // 57: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	66, // 58: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	67, // 59: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 60: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	3,  // 61: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	65, // 62: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	62, // 63: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	68, // 64: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	69, // 65: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	70, // 66: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	71, // 67: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	37, // 68: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	63, // 69: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	50, // 70: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	49, // 71: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	68, // 72: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	72, // 73: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 74: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	62, // 75: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	56, // 76: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	58, // 77: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	60, // 78: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	56, // 79: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	58, // 80: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	54, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	55, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	64, // 51: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	65, // 52: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	66, // 53: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 54: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 55: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 56: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 57: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 58: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	67, // 59: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	68, // 60: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	69, // 61: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 62: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	3,  // 63: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	67, // 64: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	64, // 65: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	70, // 66: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	71, // 67: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	72, // 68: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	73, // 69: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	37, // 70: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	65, // 71: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	50, // 72: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	49, // 73: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	70, // 74: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	74, // 75: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 76: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	64, // 77: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	58, // 78: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	60, // 79: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	62, // 80: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	58, // 81: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	60, // 82: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	83, // [83:83] is the sub-list for method output_type
+	83, // [83:83] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6281,6 +6517,8 @@ func file_raftfsm_command_proto_init() {
 		(*Command_UnscheduleGroup)(nil),
 		(*Command_Dismiss)(nil),
 		(*Command_Shed)(nil),
+		(*Command_MakeUp)(nil),
+		(*Command_KeepPayload)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[47].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -6298,7 +6536,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

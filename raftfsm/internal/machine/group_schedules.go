@@ -91,6 +91,7 @@ func (e *entry) scheduleGroup(job *jobState, c *command.ScheduleGroup) (*command
 	if err != nil {
 		return nil, err
 	}
+	keepsPayload := c.KeepPayload && s.exists()
 	if !s.exists() || s.record.Timing.Schedule != c.Timing.Schedule {
 		if s.differsFromBaseOf(c) {
 			return &command.Result{Code: command.Code_CODE_STALE}, nil
@@ -99,8 +100,10 @@ func (e *entry) scheduleGroup(job *jobState, c *command.ScheduleGroup) (*command
 			return nil, err
 		}
 	}
-	if err := e.setSharedPayload(job, s.record, c.Payload); err != nil {
-		return nil, err
+	if !keepsPayload {
+		if err := e.setSharedPayload(job, s.record, c.Payload); err != nil {
+			return nil, err
+		}
 	}
 	return &command.Result{Changed: true}, e.saveAndReleaseJob(job)
 }

@@ -536,6 +536,59 @@ func (Wait) EnumDescriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{7}
 }
 
+// Obligation says what it means if a due time, or a run after another job, does not take place. From feature level 8 on.
+type Obligation int32
+
+const (
+	Obligation_OBLIGATION_UNKNOWN  Obligation = 0 // the record is older, or is of optional work that has not been left out
+	Obligation_OBLIGATION_OPTIONAL Obligation = 1 // a later run makes up for it
+	Obligation_OBLIGATION_OWED     Obligation = 2 // no later run does
+	Obligation_OBLIGATION_EXCUSED  Obligation = 3 // it was left out on purpose
+)
+
+// Enum value maps for Obligation.
+var (
+	Obligation_name = map[int32]string{
+		0: "OBLIGATION_UNKNOWN",
+		1: "OBLIGATION_OPTIONAL",
+		2: "OBLIGATION_OWED",
+		3: "OBLIGATION_EXCUSED",
+	}
+	Obligation_value = map[string]int32{
+		"OBLIGATION_UNKNOWN":  0,
+		"OBLIGATION_OPTIONAL": 1,
+		"OBLIGATION_OWED":     2,
+		"OBLIGATION_EXCUSED":  3,
+	}
+)
+
+func (x Obligation) Enum() *Obligation {
+	p := new(Obligation)
+	*p = x
+	return p
+}
+
+func (x Obligation) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Obligation) Descriptor() protoreflect.EnumDescriptor {
+	return file_store_record_proto_enumTypes[8].Descriptor()
+}
+
+func (Obligation) Type() protoreflect.EnumType {
+	return &file_store_record_proto_enumTypes[8]
+}
+
+func (x Obligation) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Obligation.Descriptor instead.
+func (Obligation) EnumDescriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{8}
+}
+
 // NotableKind says what a Notable is about.
 type NotableKind int32
 
@@ -622,11 +675,11 @@ func (x NotableKind) String() string {
 }
 
 func (NotableKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[8].Descriptor()
+	return file_store_record_proto_enumTypes[9].Descriptor()
 }
 
 func (NotableKind) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[8]
+	return &file_store_record_proto_enumTypes[9]
 }
 
 func (x NotableKind) Number() protoreflect.EnumNumber {
@@ -635,7 +688,7 @@ func (x NotableKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotableKind.Descriptor instead.
 func (NotableKind) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{8}
+	return file_store_record_proto_rawDescGZIP(), []int{9}
 }
 
 // Changed says what happened to a job.
@@ -675,11 +728,11 @@ func (x Changed) String() string {
 }
 
 func (Changed) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[9].Descriptor()
+	return file_store_record_proto_enumTypes[10].Descriptor()
 }
 
 func (Changed) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[9]
+	return &file_store_record_proto_enumTypes[10]
 }
 
 func (x Changed) Number() protoreflect.EnumNumber {
@@ -688,7 +741,7 @@ func (x Changed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Changed.Descriptor instead.
 func (Changed) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{9}
+	return file_store_record_proto_rawDescGZIP(), []int{10}
 }
 
 // From feature level 6 on, each attempt on a node has a lock on its job, which the pages of locks/ list.
@@ -725,11 +778,11 @@ func (x LockMode) String() string {
 }
 
 func (LockMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[10].Descriptor()
+	return file_store_record_proto_enumTypes[11].Descriptor()
 }
 
 func (LockMode) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[10]
+	return &file_store_record_proto_enumTypes[11]
 }
 
 func (x LockMode) Number() protoreflect.EnumNumber {
@@ -738,7 +791,7 @@ func (x LockMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockMode.Descriptor instead.
 func (LockMode) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{10}
+	return file_store_record_proto_rawDescGZIP(), []int{11}
 }
 
 // Definition is a job as the program put it: everything that a version keeps.
@@ -1824,9 +1877,16 @@ type Schedule struct {
 	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"`   // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
 	RunsRepairedUntil int64  `protobuf:"varint,261,opt,name=runs_repaired_until,json=runsRepairedUntil,proto3" json:"runs_repaired_until,omitempty"` // while the newest success of a scheduled job is no plain run: the last that was one, or the job's creation
 	// From feature level 8 on.
-	BareKeys      uint64 `protobuf:"varint,270,opt,name=bare_keys,json=bareKeys,proto3" json:"bare_keys,omitempty"` // in bare/{job}/
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BareKeys          uint64 `protobuf:"varint,270,opt,name=bare_keys,json=bareKeys,proto3" json:"bare_keys,omitempty"`                              // in bare/{job}/
+	Owed              uint64 `protobuf:"varint,271,opt,name=owed,proto3" json:"owed,omitempty"`                                                      // in owed/{job}/; ended_keyed_triggers counts them, too
+	HadGroupSchedules bool   `protobuf:"varint,272,opt,name=had_group_schedules,json=hadGroupSchedules,proto3" json:"had_group_schedules,omitempty"` // the schedule of a group was removed
+	FailureStreak     uint64 `protobuf:"varint,273,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"`               // numbers the series of failures that count toward a pause
+	StarvedGroups     uint64 `protobuf:"varint,274,opt,name=starved_groups,json=starvedGroups,proto3" json:"starved_groups,omitempty"`               // schedules of groups with waited_in_vain
+	KeepsPauses       bool   `protobuf:"varint,275,opt,name=keeps_pauses,json=keepsPauses,proto3" json:"keeps_pauses,omitempty"`                     // the job is removed, and has its pauses and those of its groups again if it returns
+	WasPaused         bool   `protobuf:"varint,276,opt,name=was_paused,json=wasPaused,proto3" json:"was_paused,omitempty"`                           // paused, at that removal
+	WasPausedUntil    int64  `protobuf:"varint,277,opt,name=was_paused_until,json=wasPausedUntil,proto3" json:"was_paused_until,omitempty"`          // pause_until, at that removal
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -2286,6 +2346,55 @@ func (x *Schedule) GetBareKeys() uint64 {
 	return 0
 }
 
+func (x *Schedule) GetOwed() uint64 {
+	if x != nil {
+		return x.Owed
+	}
+	return 0
+}
+
+func (x *Schedule) GetHadGroupSchedules() bool {
+	if x != nil {
+		return x.HadGroupSchedules
+	}
+	return false
+}
+
+func (x *Schedule) GetFailureStreak() uint64 {
+	if x != nil {
+		return x.FailureStreak
+	}
+	return 0
+}
+
+func (x *Schedule) GetStarvedGroups() uint64 {
+	if x != nil {
+		return x.StarvedGroups
+	}
+	return 0
+}
+
+func (x *Schedule) GetKeepsPauses() bool {
+	if x != nil {
+		return x.KeepsPauses
+	}
+	return false
+}
+
+func (x *Schedule) GetWasPaused() bool {
+	if x != nil {
+		return x.WasPaused
+	}
+	return false
+}
+
+func (x *Schedule) GetWasPausedUntil() int64 {
+	if x != nil {
+		return x.WasPausedUntil
+	}
+	return 0
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2296,13 +2405,19 @@ type GroupSchedule struct {
 	Version          uint64    `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // of timing: 1, 2, ...
 	CreatedAt        int64     `protobuf:"varint,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	PayloadSize      uint32    `protobuf:"varint,6,opt,name=payload_size,json=payloadSize,proto3" json:"payload_size,omitempty"`                  // 0 = its runs get the job's payload
-	Removed          bool      `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                                             // the record stays until its runs have ended
+	Removed          bool      `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                                             // the record stays until its runs have ended; from feature level 8 on, while one can be redriven
 	PausedThrough    int64     `protobuf:"varint,8,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`            // due times up to this were in a pause that has ended; 0 = none of them is left
 	JobPausedThrough int64     `protobuf:"varint,9,opt,name=job_paused_through,json=jobPausedThrough,proto3" json:"job_paused_through,omitempty"` // the job's paused_through, when this record was written
 	LastResult       string    `protobuf:"bytes,10,opt,name=last_result,json=lastResult,proto3" json:"last_result,omitempty"`                     // key of the group's execution that has run and ended last
 	FirstSkipped     int64     `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`              // the first due time that the present pause has skipped, 0 if there is none
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// From feature level 8 on.
+	LeftAfter      int64  `protobuf:"varint,12,opt,name=left_after,json=leftAfter,proto3" json:"left_after,omitempty"`       // due times up to this are from before the schedule's last removal
+	ExcusedFrom    int64  `protobuf:"varint,13,opt,name=excused_from,json=excusedFrom,proto3" json:"excused_from,omitempty"` // the first and the last moment of the newest ended pause that the program has asked for
+	ExcusedThrough int64  `protobuf:"varint,14,opt,name=excused_through,json=excusedThrough,proto3" json:"excused_through,omitempty"`
+	FailureStreak  uint64 `protobuf:"varint,15,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"` // of the job, in which a failure of the group has counted
+	WaitedInVain   int64  `protobuf:"varint,16,opt,name=waited_in_vain,json=waitedInVain,proto3" json:"waited_in_vain,omitempty"`  // how long its runs have waited before they missed their deadlines, since one last ran
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GroupSchedule) Reset() {
@@ -2408,6 +2523,41 @@ func (x *GroupSchedule) GetLastResult() string {
 func (x *GroupSchedule) GetFirstSkipped() int64 {
 	if x != nil {
 		return x.FirstSkipped
+	}
+	return 0
+}
+
+func (x *GroupSchedule) GetLeftAfter() int64 {
+	if x != nil {
+		return x.LeftAfter
+	}
+	return 0
+}
+
+func (x *GroupSchedule) GetExcusedFrom() int64 {
+	if x != nil {
+		return x.ExcusedFrom
+	}
+	return 0
+}
+
+func (x *GroupSchedule) GetExcusedThrough() int64 {
+	if x != nil {
+		return x.ExcusedThrough
+	}
+	return 0
+}
+
+func (x *GroupSchedule) GetFailureStreak() uint64 {
+	if x != nil {
+		return x.FailureStreak
+	}
+	return 0
+}
+
+func (x *GroupSchedule) GetWaitedInVain() int64 {
+	if x != nil {
+		return x.WaitedInVain
 	}
 	return 0
 }
@@ -2659,7 +2809,7 @@ type Execution struct {
 	Target      string                 `protobuf:"bytes,40,opt,name=target,proto3" json:"target,omitempty"`                            // the node that it is for; "" = any
 	// From feature level 4 on.
 	Depth                 int32     `protobuf:"varint,41,opt,name=depth,proto3" json:"depth,omitempty"`                                                                // how many executions led to this one by following each other
-	ParentCount           uint64    `protobuf:"varint,42,opt,name=parent_count,json=parentCount,proto3" json:"parent_count,omitempty"`                                 // ends that it stands for: records parents/{job}/{exec}/{number}, unless they were during a pause
+	ParentCount           uint64    `protobuf:"varint,42,opt,name=parent_count,json=parentCount,proto3" json:"parent_count,omitempty"`                                 // ends that it stands for: records parents/{job}/{exec}/{number}, unless a pause below feature level 8 has skipped them
 	AttemptsBeforeRedrive int32     `protobuf:"varint,43,opt,name=attempts_before_redrive,json=attemptsBeforeRedrive,proto3" json:"attempts_before_redrive,omitempty"` // attempts made before it was run again, which have had their end
 	TriggerTime           int64     `protobuf:"varint,44,opt,name=trigger_time,json=triggerTime,proto3" json:"trigger_time,omitempty"`                                 // time that a trigger named; 0 = it did not
 	InEndedTriggers       bool      `protobuf:"varint,45,opt,name=in_ended_triggers,json=inEndedTriggers,proto3" json:"in_ended_triggers,omitempty"`                   // the record is in kept/
@@ -2715,8 +2865,14 @@ type Execution struct {
 	Dismissed          bool   `protobuf:"varint,89,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                  // its end needs no repair. The query index reads ended records only up to field 90
 	DismissedBy        string `protobuf:"bytes,260,opt,name=dismissed_by,json=dismissedBy,proto3" json:"dismissed_by,omitempty"`
 	// From feature level 8 on.
-	LossesInRow   int32 `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
-	OutputShed    bool  `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
+	LossesInRow   int32      `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
+	OutputShed    bool       `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
+	Obligation    Obligation `protobuf:"varint,272,opt,name=obligation,proto3,enum=chronos.store.v1.Obligation" json:"obligation,omitempty"`
+	OwedSince     int64      `protobuf:"varint,273,opt,name=owed_since,json=owedSince,proto3" json:"owed_since,omitempty"`         // its time in owed/, from which its age counts; 0 = it is not there
+	RangeTimings  []*Timing  `protobuf:"bytes,274,rep,name=range_timings,json=rangeTimings,proto3" json:"range_timings,omitempty"` // that have the due times of a range with more than one, newest first
+	PayloadKept   bool       `protobuf:"varint,275,opt,name=payload_kept,json=payloadKept,proto3" json:"payload_kept,omitempty"`   // payloads/{job}/{exec} has the shared payload with which it has begun its checkpoint
+	HeadStart     int64      `protobuf:"varint,276,opt,name=head_start,json=headStart,proto3" json:"head_start,omitempty"`         // its first attempt ranks as if it had waited so much longer
+	ParentBytes   uint32     `protobuf:"varint,277,opt,name=parent_bytes,json=parentBytes,proto3" json:"parent_bytes,omitempty"`   // of the parents that a pause has skipped
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3407,6 +3563,48 @@ func (x *Execution) GetOutputShed() bool {
 		return x.OutputShed
 	}
 	return false
+}
+
+func (x *Execution) GetObligation() Obligation {
+	if x != nil {
+		return x.Obligation
+	}
+	return Obligation_OBLIGATION_UNKNOWN
+}
+
+func (x *Execution) GetOwedSince() int64 {
+	if x != nil {
+		return x.OwedSince
+	}
+	return 0
+}
+
+func (x *Execution) GetRangeTimings() []*Timing {
+	if x != nil {
+		return x.RangeTimings
+	}
+	return nil
+}
+
+func (x *Execution) GetPayloadKept() bool {
+	if x != nil {
+		return x.PayloadKept
+	}
+	return false
+}
+
+func (x *Execution) GetHeadStart() int64 {
+	if x != nil {
+		return x.HeadStart
+	}
+	return 0
+}
+
+func (x *Execution) GetParentBytes() uint32 {
+	if x != nil {
+		return x.ParentBytes
+	}
+	return 0
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -8217,7 +8415,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xc0\x11\n" +
+	"definition\"\xc5\x13\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8294,7 +8492,15 @@ const file_store_record_proto_rawDesc = "" +
 	"returnedAt\x12.\n" +
 	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailures\x12/\n" +
 	"\x13runs_repaired_until\x18\x85\x02 \x01(\x03R\x11runsRepairedUntil\x12\x1c\n" +
-	"\tbare_keys\x18\x8e\x02 \x01(\x04R\bbareKeysJ\x04\bF\x10G\"\xb6\x03\n" +
+	"\tbare_keys\x18\x8e\x02 \x01(\x04R\bbareKeys\x12\x13\n" +
+	"\x04owed\x18\x8f\x02 \x01(\x04R\x04owed\x12/\n" +
+	"\x13had_group_schedules\x18\x90\x02 \x01(\bR\x11hadGroupSchedules\x12&\n" +
+	"\x0efailure_streak\x18\x91\x02 \x01(\x04R\rfailureStreak\x12&\n" +
+	"\x0estarved_groups\x18\x92\x02 \x01(\x04R\rstarvedGroups\x12\"\n" +
+	"\fkeeps_pauses\x18\x93\x02 \x01(\bR\vkeepsPauses\x12\x1e\n" +
+	"\n" +
+	"was_paused\x18\x94\x02 \x01(\bR\twasPaused\x12)\n" +
+	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntilJ\x04\bF\x10G\"\xee\x04\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8309,7 +8515,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\vlast_result\x18\n" +
 	" \x01(\tR\n" +
 	"lastResult\x12#\n" +
-	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\"q\n" +
+	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\x12\x1d\n" +
+	"\n" +
+	"left_after\x18\f \x01(\x03R\tleftAfter\x12!\n" +
+	"\fexcused_from\x18\r \x01(\x03R\vexcusedFrom\x12'\n" +
+	"\x0fexcused_through\x18\x0e \x01(\x03R\x0eexcusedThrough\x12%\n" +
+	"\x0efailure_streak\x18\x0f \x01(\x04R\rfailureStreak\x12$\n" +
+	"\x0ewaited_in_vain\x18\x10 \x01(\x03R\fwaitedInVain\"q\n" +
 	"\x06Timing\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x1f\n" +
 	"\vfixed_delay\x18\x02 \x01(\x03R\n" +
@@ -8329,7 +8541,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x87\x19\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x8e\x1b\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8447,7 +8659,17 @@ const file_store_record_proto_rawDesc = "" +
 	"\fdismissed_by\x18\x84\x02 \x01(\tR\vdismissedBy\x12#\n" +
 	"\rlosses_in_row\x18\x8e\x02 \x01(\x05R\vlossesInRow\x12 \n" +
 	"\voutput_shed\x18\x8f\x02 \x01(\bR\n" +
-	"outputShed\"5\n" +
+	"outputShed\x12=\n" +
+	"\n" +
+	"obligation\x18\x90\x02 \x01(\x0e2\x1c.chronos.store.v1.ObligationR\n" +
+	"obligation\x12\x1e\n" +
+	"\n" +
+	"owed_since\x18\x91\x02 \x01(\x03R\towedSince\x12>\n" +
+	"\rrange_timings\x18\x92\x02 \x03(\v2\x18.chronos.store.v1.TimingR\frangeTimings\x12\"\n" +
+	"\fpayload_kept\x18\x93\x02 \x01(\bR\vpayloadKept\x12\x1e\n" +
+	"\n" +
+	"head_start\x18\x94\x02 \x01(\x03R\theadStart\x12\"\n" +
+	"\fparent_bytes\x18\x95\x02 \x01(\rR\vparentBytes\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -8922,7 +9144,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*\xf2\x03\n" +
+	"\rWAIT_ASSIGNED\x10\x04*j\n" +
+	"\n" +
+	"Obligation\x12\x16\n" +
+	"\x12OBLIGATION_UNKNOWN\x10\x00\x12\x17\n" +
+	"\x13OBLIGATION_OPTIONAL\x10\x01\x12\x13\n" +
+	"\x0fOBLIGATION_OWED\x10\x02\x12\x16\n" +
+	"\x12OBLIGATION_EXCUSED\x10\x03*\xf2\x03\n" +
 	"\vNotableKind\x12\x10\n" +
 	"\fNOTABLE_NONE\x10\x00\x12\x14\n" +
 	"\x10NOTABLE_DEPLOYED\x10\x01\x12\x14\n" +
@@ -8967,7 +9195,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 	return file_store_record_proto_rawDescData
 }
 
-var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
 var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
@@ -8978,151 +9206,154 @@ var file_store_record_proto_goTypes = []any{
 	(Reason)(0),           // 5: chronos.store.v1.Reason
 	(Origin)(0),           // 6: chronos.store.v1.Origin
 	(Wait)(0),             // 7: chronos.store.v1.Wait
-	(NotableKind)(0),      // 8: chronos.store.v1.NotableKind
-	(Changed)(0),          // 9: chronos.store.v1.Changed
-	(LockMode)(0),         // 10: chronos.store.v1.LockMode
-	(*Definition)(nil),    // 11: chronos.store.v1.Definition
-	(*Follow)(nil),        // 12: chronos.store.v1.Follow
-	(*Label)(nil),         // 13: chronos.store.v1.Label
-	(*Webhook)(nil),       // 14: chronos.store.v1.Webhook
-	(*Header)(nil),        // 15: chronos.store.v1.Header
-	(*Retry)(nil),         // 16: chronos.store.v1.Retry
-	(*Job)(nil),           // 17: chronos.store.v1.Job
-	(*Version)(nil),       // 18: chronos.store.v1.Version
-	(*Schedule)(nil),      // 19: chronos.store.v1.Schedule
-	(*GroupSchedule)(nil), // 20: chronos.store.v1.GroupSchedule
-	(*Timing)(nil),        // 21: chronos.store.v1.Timing
-	(*BackfillCount)(nil), // 22: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 23: chronos.store.v1.Execution
-	(*Trace)(nil),         // 24: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 25: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 26: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 27: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 28: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 29: chronos.store.v1.Payload
-	(*Progress)(nil),      // 30: chronos.store.v1.Progress
-	(*Logs)(nil),          // 31: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 32: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 33: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 34: chronos.store.v1.Steps
-	(*OwnFailure)(nil),    // 35: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 36: chronos.store.v1.Step
-	(*StepError)(nil),     // 37: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 38: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 39: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 40: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 41: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 42: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 43: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 44: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 45: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 46: chronos.store.v1.Pruned
-	(*Events)(nil),        // 47: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 48: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 49: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 50: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 51: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 52: chronos.store.v1.Kind
-	(*Counts)(nil),        // 53: chronos.store.v1.Counts
-	(*Activity)(nil),      // 54: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 55: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 56: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 57: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 58: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 59: chronos.store.v1.Started
-	(*Follower)(nil),      // 60: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 61: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 62: chronos.store.v1.Parent
-	(*Lock)(nil),          // 63: chronos.store.v1.Lock
-	(*Held)(nil),          // 64: chronos.store.v1.Held
-	(*Sweep)(nil),         // 65: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 66: chronos.store.v1.Replacement
-	(*Active)(nil),        // 67: chronos.store.v1.Active
-	(*Session)(nil),       // 68: chronos.store.v1.Session
-	(*Trial)(nil),         // 69: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 70: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 71: chronos.store.v1.Failing
-	(*Applied)(nil),       // 72: chronos.store.v1.Applied
-	(*Format)(nil),        // 73: chronos.store.v1.Format
-	(*Answers)(nil),       // 74: chronos.store.v1.Answers
-	(*Answer)(nil),        // 75: chronos.store.v1.Answer
-	(*Reference)(nil),     // 76: chronos.store.v1.Reference
-	(*Backup)(nil),        // 77: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 78: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 79: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 80: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 81: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 82: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 83: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 84: chronos.store.v1.BareKey
+	(Obligation)(0),       // 8: chronos.store.v1.Obligation
+	(NotableKind)(0),      // 9: chronos.store.v1.NotableKind
+	(Changed)(0),          // 10: chronos.store.v1.Changed
+	(LockMode)(0),         // 11: chronos.store.v1.LockMode
+	(*Definition)(nil),    // 12: chronos.store.v1.Definition
+	(*Follow)(nil),        // 13: chronos.store.v1.Follow
+	(*Label)(nil),         // 14: chronos.store.v1.Label
+	(*Webhook)(nil),       // 15: chronos.store.v1.Webhook
+	(*Header)(nil),        // 16: chronos.store.v1.Header
+	(*Retry)(nil),         // 17: chronos.store.v1.Retry
+	(*Job)(nil),           // 18: chronos.store.v1.Job
+	(*Version)(nil),       // 19: chronos.store.v1.Version
+	(*Schedule)(nil),      // 20: chronos.store.v1.Schedule
+	(*GroupSchedule)(nil), // 21: chronos.store.v1.GroupSchedule
+	(*Timing)(nil),        // 22: chronos.store.v1.Timing
+	(*BackfillCount)(nil), // 23: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 24: chronos.store.v1.Execution
+	(*Trace)(nil),         // 25: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 26: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 27: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 28: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 29: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 30: chronos.store.v1.Payload
+	(*Progress)(nil),      // 31: chronos.store.v1.Progress
+	(*Logs)(nil),          // 32: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 33: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 34: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 35: chronos.store.v1.Steps
+	(*OwnFailure)(nil),    // 36: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 37: chronos.store.v1.Step
+	(*StepError)(nil),     // 38: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 39: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 40: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 41: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 42: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 43: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 44: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 45: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 46: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 47: chronos.store.v1.Pruned
+	(*Events)(nil),        // 48: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 49: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 50: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 51: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 52: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 53: chronos.store.v1.Kind
+	(*Counts)(nil),        // 54: chronos.store.v1.Counts
+	(*Activity)(nil),      // 55: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 56: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 57: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 58: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 59: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 60: chronos.store.v1.Started
+	(*Follower)(nil),      // 61: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 62: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 63: chronos.store.v1.Parent
+	(*Lock)(nil),          // 64: chronos.store.v1.Lock
+	(*Held)(nil),          // 65: chronos.store.v1.Held
+	(*Sweep)(nil),         // 66: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 67: chronos.store.v1.Replacement
+	(*Active)(nil),        // 68: chronos.store.v1.Active
+	(*Session)(nil),       // 69: chronos.store.v1.Session
+	(*Trial)(nil),         // 70: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 71: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 72: chronos.store.v1.Failing
+	(*Applied)(nil),       // 73: chronos.store.v1.Applied
+	(*Format)(nil),        // 74: chronos.store.v1.Format
+	(*Answers)(nil),       // 75: chronos.store.v1.Answers
+	(*Answer)(nil),        // 76: chronos.store.v1.Answer
+	(*Reference)(nil),     // 77: chronos.store.v1.Reference
+	(*Backup)(nil),        // 78: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 79: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 80: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 81: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 82: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 83: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 84: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 85: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
-	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
-	13, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
+	15, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
+	14, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
 	1,  // 2: chronos.store.v1.Definition.overlap:type_name -> chronos.store.v1.Overlap
 	2,  // 3: chronos.store.v1.Definition.misfire:type_name -> chronos.store.v1.Misfire
-	16, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
+	17, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
 	3,  // 5: chronos.store.v1.Definition.delivery:type_name -> chronos.store.v1.Delivery
-	13, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
-	12, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
+	14, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
+	13, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	13, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	14, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
 	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	15, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	15, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	11, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	11, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	16, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	16, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	12, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	12, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	46, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
-	19, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	21, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	21, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	47, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	20, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
+	22, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	22, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
 	6,  // 20: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
 	4,  // 21: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 22: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 23: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	28, // 24: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	29, // 24: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 25: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	30, // 26: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	24, // 27: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	10, // 28: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	4,  // 29: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 30: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	32, // 31: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	36, // 32: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	36, // 33: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	35, // 34: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	37, // 35: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	38, // 36: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	40, // 37: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	9,  // 38: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	8,  // 39: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	52, // 40: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	55, // 41: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	55, // 42: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	58, // 43: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	59, // 44: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	12, // 45: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	62, // 46: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	13, // 47: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 48: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 49: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	66, // 50: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 51: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	10, // 52: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	13, // 53: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	71, // 54: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	70, // 55: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	69, // 56: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	75, // 57: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	78, // 58: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	81, // 59: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	78, // 60: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	61, // [61:61] is the sub-list for method output_type
-	61, // [61:61] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	31, // 26: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	25, // 27: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	11, // 28: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	8,  // 29: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	22, // 30: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	4,  // 31: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 32: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	33, // 33: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	37, // 34: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	37, // 35: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	36, // 36: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	38, // 37: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	39, // 38: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	41, // 39: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	10, // 40: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	9,  // 41: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	53, // 42: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	56, // 43: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	56, // 44: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	59, // 45: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	60, // 46: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	13, // 47: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	63, // 48: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	14, // 49: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 50: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 51: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	67, // 52: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 53: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	11, // 54: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	14, // 55: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	72, // 56: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	71, // 57: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	70, // 58: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	76, // 59: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	79, // 60: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	82, // 61: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	79, // 62: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -9135,7 +9366,7 @@ func file_store_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
-			NumEnums:      11,
+			NumEnums:      12,
 			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,

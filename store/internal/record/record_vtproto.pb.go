@@ -1024,6 +1024,70 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.WasPausedUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WasPausedUntil))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xa8
+	}
+	if m.WasPaused {
+		i--
+		if m.WasPaused {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xa0
+	}
+	if m.KeepsPauses {
+		i--
+		if m.KeepsPauses {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x98
+	}
+	if m.StarvedGroups != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.StarvedGroups))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x90
+	}
+	if m.FailureStreak != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FailureStreak))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x88
+	}
+	if m.HadGroupSchedules {
+		i--
+		if m.HadGroupSchedules {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x80
+	}
+	if m.Owed != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Owed))
+		i--
+		dAtA[i] = 0x10
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.BareKeys != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.BareKeys))
 		i--
@@ -1527,6 +1591,33 @@ func (m *GroupSchedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.WaitedInVain != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WaitedInVain))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x80
+	}
+	if m.FailureStreak != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FailureStreak))
+		i--
+		dAtA[i] = 0x78
+	}
+	if m.ExcusedThrough != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExcusedThrough))
+		i--
+		dAtA[i] = 0x70
+	}
+	if m.ExcusedFrom != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExcusedFrom))
+		i--
+		dAtA[i] = 0x68
+	}
+	if m.LeftAfter != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LeftAfter))
+		i--
+		dAtA[i] = 0x60
+	}
 	if m.FirstSkipped != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FirstSkipped))
 		i--
@@ -1795,6 +1886,60 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.ParentBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ParentBytes))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xa8
+	}
+	if m.HeadStart != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HeadStart))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xa0
+	}
+	if m.PayloadKept {
+		i--
+		if m.PayloadKept {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x98
+	}
+	if len(m.RangeTimings) > 0 {
+		for iNdEx := len(m.RangeTimings) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.RangeTimings[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+			i--
+			dAtA[i] = 0x11
+			i--
+			dAtA[i] = 0x92
+		}
+	}
+	if m.OwedSince != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.OwedSince))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x88
+	}
+	if m.Obligation != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Obligation))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0x80
 	}
 	if m.OutputShed {
 		i--
@@ -7282,6 +7427,27 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.BareKeys != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.BareKeys))
 	}
+	if m.Owed != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Owed))
+	}
+	if m.HadGroupSchedules {
+		n += 3
+	}
+	if m.FailureStreak != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.FailureStreak))
+	}
+	if m.StarvedGroups != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.StarvedGroups))
+	}
+	if m.KeepsPauses {
+		n += 3
+	}
+	if m.WasPaused {
+		n += 3
+	}
+	if m.WasPausedUntil != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WasPausedUntil))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7330,6 +7496,21 @@ func (m *GroupSchedule) SizeVT() (n int) {
 	}
 	if m.FirstSkipped != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.FirstSkipped))
+	}
+	if m.LeftAfter != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.LeftAfter))
+	}
+	if m.ExcusedFrom != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExcusedFrom))
+	}
+	if m.ExcusedThrough != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExcusedThrough))
+	}
+	if m.FailureStreak != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FailureStreak))
+	}
+	if m.WaitedInVain != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WaitedInVain))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7714,6 +7895,27 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.OutputShed {
 		n += 3
+	}
+	if m.Obligation != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Obligation))
+	}
+	if m.OwedSince != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.OwedSince))
+	}
+	if len(m.RangeTimings) > 0 {
+		for _, e := range m.RangeTimings {
+			l = e.SizeVT()
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
+	if m.PayloadKept {
+		n += 3
+	}
+	if m.HeadStart != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.HeadStart))
+	}
+	if m.ParentBytes != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ParentBytes))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13406,6 +13608,142 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 271:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Owed", wireType)
+			}
+			m.Owed = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Owed |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 272:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HadGroupSchedules", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.HadGroupSchedules = bool(v != 0)
+		case 273:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FailureStreak", wireType)
+			}
+			m.FailureStreak = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FailureStreak |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 274:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StarvedGroups", wireType)
+			}
+			m.StarvedGroups = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.StarvedGroups |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 275:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeepsPauses", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.KeepsPauses = bool(v != 0)
+		case 276:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WasPaused", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.WasPaused = bool(v != 0)
+		case 277:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WasPausedUntil", wireType)
+			}
+			m.WasPausedUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WasPausedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -13725,6 +14063,101 @@ func (m *GroupSchedule) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.FirstSkipped |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LeftAfter", wireType)
+			}
+			m.LeftAfter = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.LeftAfter |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 13:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExcusedFrom", wireType)
+			}
+			m.ExcusedFrom = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExcusedFrom |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 14:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExcusedThrough", wireType)
+			}
+			m.ExcusedThrough = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExcusedThrough |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FailureStreak", wireType)
+			}
+			m.FailureStreak = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FailureStreak |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 16:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WaitedInVain", wireType)
+			}
+			m.WaitedInVain = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WaitedInVain |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -16331,6 +16764,136 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.OutputShed = bool(v != 0)
+		case 272:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Obligation", wireType)
+			}
+			m.Obligation = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Obligation |= Obligation(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 273:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OwedSince", wireType)
+			}
+			m.OwedSince = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.OwedSince |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 274:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RangeTimings", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.RangeTimings = append(m.RangeTimings, &Timing{})
+			if err := m.RangeTimings[len(m.RangeTimings)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 275:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PayloadKept", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.PayloadKept = bool(v != 0)
+		case 276:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HeadStart", wireType)
+			}
+			m.HeadStart = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.HeadStart |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 277:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ParentBytes", wireType)
+			}
+			m.ParentBytes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ParentBytes |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
