@@ -81,6 +81,10 @@ type (
 	ReportProgress = command.ReportProgress
 	// Redrive runs an execution again that ended without success.
 	Redrive = command.Redrive
+	// MakeUp runs due times, or runs after other jobs, that never ran.
+	MakeUp = command.MakeUp
+	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
+	KeepPayload = command.KeepPayload
 	// Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 	Barrier = command.Barrier
 	// StartTriggers starts triggers of a job whose time has come, in bounded steps.
@@ -155,6 +159,8 @@ type (
 	Command_Ready          = command.Command_Ready
 	Command_Prune          = command.Command_Prune
 	Command_Redrive        = command.Command_Redrive
+	Command_MakeUp         = command.Command_MakeUp
+	Command_KeepPayload    = command.Command_KeepPayload
 	Command_Barrier        = command.Command_Barrier
 	Command_Expire         = command.Command_Expire
 	Command_Acquire        = command.Command_Acquire
@@ -238,3 +244,6 @@ func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }
 func KeysOutlastCount(level uint32, hasAgeLimit bool) bool {
 	return command.KeysOutlastCount(level, hasAgeLimit)
 }
+
+// MaxRunsPerMakeUp bounds the due times of a MakeUp.
+const MaxRunsPerMakeUp = command.MaxRunsPerMakeUp

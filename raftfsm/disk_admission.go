@@ -95,6 +95,8 @@ func isRefused(state *store.Reader, c *Command, isFull bool) (bool, error) {
 	switch b := c.Body.(type) {
 	case *Command_Backfill:
 		return true, nil
+	case *Command_MakeUp:
+		return len(b.MakeUp.Due) > 1, nil // it adds records, like a backfill
 	case *Command_Trigger:
 		if b.Trigger.Key == "" {
 			return true, nil
@@ -148,7 +150,7 @@ func onlyAddsVersion(old, def *store.Definition) bool {
 // carriesData reports whether a command brings data of your program into the log.
 func carriesData(c *Command) bool {
 	switch c.GetBody().(type) {
-	case *Command_Trigger, *Command_Put, *Command_ScheduleGroup, *Command_Backfill, *Command_Checkpoint, *Command_Load:
+	case *Command_Trigger, *Command_Put, *Command_ScheduleGroup, *Command_Backfill, *Command_Checkpoint, *Command_KeepPayload, *Command_Load:
 		return true
 	}
 	return false

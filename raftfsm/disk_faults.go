@@ -108,7 +108,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 		return false
 	}
 	if follows {
-		batch.Commands = slices.DeleteFunc(batch.Commands, func(c *Command) bool { return c.GetCheckpoint() != nil })
+		batch.Commands = slices.DeleteFunc(batch.Commands, func(c *Command) bool { return c.GetCheckpoint() != nil || c.GetKeepPayload() != nil })
 	}
 	shares, err := n.reserveShares(batch.Commands)
 	switch {
@@ -163,6 +163,8 @@ func reserveShareOf(r *store.Reader, c *Command) (reserveShare, error) {
 		forOrdinaryJob = halfReserve
 	case *Command_Checkpoint:
 		job = b.Checkpoint.Job
+	case *Command_KeepPayload:
+		job = b.KeepPayload.Job
 	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_LimitJobs, *Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
 	case *Command_Barrier:

@@ -179,7 +179,7 @@ func newLoadable(key []byte) Message {
 		return &GroupSchedule{}
 	case prefix == prefixPlaces && len(rest) > 0:
 		return &Places{} // the slots of a concurrency key
-	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
+	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers || prefix == prefixOwed):
 		return &Reference{} // an entry of an index
 	case (prefix == prefixMembers || prefix == prefixFormerKeys) && isJobItem:
 		return &Reference{}
@@ -294,7 +294,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
 var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
-	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures,
+	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixOwed, prefixBackfills, prefixKinds, prefixErasures,
 	prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads,
 	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixBareKeys, prefixSchedule, prefixVersions, prefixJobs,
 }

@@ -128,7 +128,7 @@ func (c *backupCheck) count(key []byte, m Message) {
 		c.groupPauses++
 	case prefixWaitingTriggers:
 		c.waitingEntries++
-	case prefixEndedTriggers:
+	case prefixEndedTriggers, prefixOwed:
 		c.endedEntries++
 	case prefixMembers:
 		if member, _ := parseMemberKey(key); member.List == TimedList {
@@ -188,7 +188,7 @@ func (c *backupCheck) checkReferences(key []byte, m Message) error {
 		return c.checkPayload(key)
 	case prefixWaitingTriggers:
 		return c.checkWaitingTrigger(key)
-	case prefixEndedTriggers:
+	case prefixEndedTriggers, prefixOwed:
 		return c.checkEndedTrigger(key)
 	case prefixMembers:
 		return c.checkMember(key, m.(*Reference).Execution)
@@ -288,7 +288,7 @@ func (c *backupCheck) checkPayload(key []byte) error {
 		return nil
 	}
 	const bytesBeforeExec = 0
-	return c.matchExecution(key, bytesBeforeExec, func(_, _ string, x *Execution) bool { return x.HasPayload })
+	return c.matchExecution(key, bytesBeforeExec, func(_, _ string, x *Execution) bool { return x.HasPayload || x.PayloadKept })
 }
 
 // checkWaitingTrigger checks the index entry later/{job}/{time}{exec}: the execution must be a trigger that
@@ -327,7 +327,7 @@ func (c *backupCheck) checkMember(key []byte, exec string) error {
 func (c *backupCheck) checkEndedTrigger(key []byte) error {
 	const bytesBeforeExec = 1 + 8 // the kind and the time
 	return c.matchExecution(key, bytesBeforeExec, func(job, exec string, x *Execution) bool {
-		want := endedTriggerKey(job, EndedTriggerKindOf(x), TriggerEntry{At: x.EndedAt, Exec: exec})
+		want := endedTriggerKey(job, EndedTriggerKindOf(x), EndedTriggerEntry(exec, x))
 		return x.InEndedTriggers && bytes.Equal(key, want)
 	})
 }

@@ -45,7 +45,7 @@ func (b *scheduleBalance) add(key []byte, m Message) {
 		}
 		if IsGroupRun(m) && m.Status == Status_STATUS_PENDING {
 			job, exec := namesInKey(key)
-			b.runs -= hashOfNames(job, m.Group, PayloadKeyOf(exec, m))
+			b.runs -= hashOfNames(job, m.Group, SharedPayloadKey(KeyGeneration(exec)))
 		}
 	}
 }

@@ -23,6 +23,7 @@ var rangeSuffix = map[string]int{
 	prefixGroupPauses:     0,
 	prefixNotable:         0, // a NotableKind
 	prefixEndedTriggers:   1, // a job and an EndedTriggerKind
+	prefixOwed:            1, // likewise
 	prefixBareKeys:        1, // a job and an order
 	prefixMembers:         1, // a job and a GroupList
 }

@@ -48,7 +48,7 @@ func isSharedPayload(key []byte) bool { return bytes.Contains(key, []byte("\x00"
 
 // PayloadKeyOf returns the key under which an execution has its payload, if that is not its job's.
 func PayloadKeyOf(exec string, x *Execution) string {
-	if IsGroupRun(x) {
+	if IsGroupRun(x) && !x.PayloadKept {
 		return SharedPayloadKey(KeyGeneration(exec))
 	}
 	return exec
@@ -125,4 +125,9 @@ func UpdatePauseEnd(g *GroupSchedule, ofJob *Schedule, now int64) {
 	if isBeyondPause || isFromFastClock {
 		g.PausedThrough = 0
 	}
+}
+
+// HasGroupSeries reports whether groups have, or have had, schedules in a job.
+func HasGroupSeries(st *Schedule) bool {
+	return st.GetGroupSchedules() > 0 || st.GetHadGroupSchedules()
 }

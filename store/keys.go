@@ -48,6 +48,7 @@ const (
 	prefixCheckpoints     = "checkpoints/"    // how far executions have come
 	prefixWaitingTriggers = "later/"          // index of triggers that wait for their time
 	prefixEndedTriggers   = "kept/"           // index of ended triggers, by their end
+	prefixOwed            = "owed/"           // like kept/, for work that never ran and is owed
 	prefixFailures        = "failures/"       // index of executions without success, by status
 	prefixOrder           = "order/"          // query index: executions by due time, and jobs by condition
 	prefixNamed           = "named/"          // query index: triggers by group and by idempotency key

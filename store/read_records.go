@@ -330,6 +330,11 @@ func Unfinished(st *Schedule) uint64 {
 	return st.GetActive() + st.GetActiveGrouped() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
 }
 
+// OnlyKeepsPauses reports whether a removed job has nothing left to delete but the pauses that it keeps for its return.
+func OnlyKeepsPauses(st *Schedule) bool {
+	return st.GetKeepsPauses() && LeftToDelete(st) == st.PausedGroups
+}
+
 // LeftToDelete counts the unfinished executions of a job, and the pauses and schedules of its groups. The ID of a
 // deleted job is free when none is left.
 func LeftToDelete(st *Schedule) uint64 {

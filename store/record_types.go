@@ -180,6 +180,8 @@ type (
 	Reason = record.Reason
 	// Changed says what happened to a job.
 	Changed = record.Changed
+	// Obligation says what it means if a due time, or a run after another job, does not take place.
+	Obligation = record.Obligation
 	// Origin says what created an execution.
 	Origin = record.Origin
 	// Wait says why an unfinished execution does not run.
@@ -252,6 +254,14 @@ const (
 	Reason_REASON_POSTPONED    = record.Reason_REASON_POSTPONED
 	Reason_REASON_MAX_LOST     = record.Reason_REASON_MAX_LOST
 	Reason_REASON_DEPTH        = record.Reason_REASON_DEPTH
+)
+
+// The values of Obligation.
+const (
+	Obligation_OBLIGATION_UNKNOWN  = record.Obligation_OBLIGATION_UNKNOWN
+	Obligation_OBLIGATION_OPTIONAL = record.Obligation_OBLIGATION_OPTIONAL
+	Obligation_OBLIGATION_OWED     = record.Obligation_OBLIGATION_OWED
+	Obligation_OBLIGATION_EXCUSED  = record.Obligation_OBLIGATION_EXCUSED
 )
 
 // The values of Origin.

@@ -17,15 +17,23 @@ type EndedTriggerKind byte
 const (
 	KeyedTrigger EndedTriggerKind = 1 // it stays for Retention.Age: for its idempotency key, or for a redrive
 	TimedTrigger EndedTriggerKind = 2 // it had a time of its own, or a temporary key
+	OwedWork     EndedTriggerKind = 3 // it is no trigger, and stays until it is run or dismissed
 )
 
-// EndedTriggerKindOf returns under which kind an ended trigger is indexed for retention: KeyedTrigger if it has
-// a lasting key or KeptUntilAge, and otherwise TimedTrigger.
+// EndedTriggerKindOf returns under which kind an ended execution is indexed for retention.
 func EndedTriggerKindOf(x *Execution) EndedTriggerKind {
-	if HasLastingKey(x) || x.KeptUntilAge {
+	switch {
+	case x.OwedSince != 0:
+		return OwedWork
+	case HasLastingKey(x) || x.KeptUntilAge:
 		return KeyedTrigger
 	}
 	return TimedTrigger
+}
+
+// EndedTriggerEntry returns the entry by which retention finds an ended execution.
+func EndedTriggerEntry(exec string, x *Execution) TriggerEntry {
+	return TriggerEntry{At: cmp.Or(x.OwedSince, x.EndedAt), Exec: exec}
 }
 
 // HasLastingKey reports whether an idempotency key keeps a trigger until the age limit.
@@ -47,8 +55,12 @@ func waitingTriggerKey(job string, t TriggerEntry) []byte {
 	return timedKey(jobPrefix(prefixWaitingTriggers, job), t)
 }
 
-// endedTriggerPrefix returns kept/{job}/{kind}, below which retention finds a job's ended triggers.
+// endedTriggerPrefix returns kept/{job}/{kind}, below which retention finds a job's ended triggers. Owed work is
+// in owed/ instead, so that a list of it passes no other jobs.
 func endedTriggerPrefix(job string, kind EndedTriggerKind) []byte {
+	if kind == OwedWork {
+		return append(jobPrefix(prefixOwed, job), byte(kind))
+	}
 	return append(jobPrefix(prefixEndedTriggers, job), byte(kind))
 }
 
@@ -103,10 +115,10 @@ func (r records) EndedTriggersFrom(job string, kind EndedTriggerKind, from Trigg
 	return r.scanTriggers(endedTriggerPrefix(job, kind), endedTriggerKey(job, kind, from), fn)
 }
 
-// ListsTriggers reports whether later/ or kept/ has an entry for any job whose ID is between first and last,
+// ListsTriggers reports whether later/, kept/ or owed/ has an entry for any job whose ID is between first and last,
 // inclusive.
 func (r records) ListsTriggers(first, last string) (found bool, err error) {
-	for _, prefix := range []string{prefixWaitingTriggers, prefixEndedTriggers} {
+	for _, prefix := range []string{prefixWaitingTriggers, prefixEndedTriggers, prefixOwed} {
 		scanErr := r.src.Scan([]byte(prefix), jobPrefix(prefix, first), func(key []byte, _ func(Message) error) (bool, error) {
 			job, _, _ := strings.Cut(string(key[len(prefix):]), "\x00")
 			found = found || job <= last
@@ -147,4 +159,9 @@ func HasStarted(x *Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive
 // AwaitsRetry reports whether an execution has started, and waits for the time of a further attempt, without sleeping.
 func AwaitsRetry(x *Execution) bool {
 	return x.GetWait() == Wait_WAIT_INSTANT && HasStarted(x) && !x.Sleeping
+}
+
+// NextJobWithOwedWork returns the first job from an ID on that has an entry in owed/, "" if there is none.
+func (r *Reader) NextJobWithOwedWork(from string) (job string, err error) {
+	return r.nextJobWith(prefixOwed, from)
 }

@@ -5063,7 +5063,8 @@ type MakeUp struct {
 	Due           []int64 `protobuf:"varint,4,rep,packed,name=due,proto3" json:"due,omitempty"` // consecutive ones, oldest first
 	CountBefore   uint64  `protobuf:"varint,5,opt,name=count_before,json=countBefore,proto3" json:"count_before,omitempty"`
 	LastBefore    int64   `protobuf:"varint,6,opt,name=last_before,json=lastBefore,proto3" json:"last_before,omitempty"`
-	FirstAfter    int64   `protobuf:"varint,7,opt,name=first_after,json=firstAfter,proto3" json:"first_after,omitempty"` // 0 = the proposer saw none
+	FirstAfter    int64   `protobuf:"varint,7,opt,name=first_after,json=firstAfter,proto3" json:"first_after,omitempty"`    // 0 = the proposer saw none
+	ManyParents   bool    `protobuf:"varint,8,opt,name=many_parents,json=manyParents,proto3" json:"many_parents,omitempty"` // the record has several parents; only the weight of the command depends on it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5145,6 +5146,13 @@ func (x *MakeUp) GetFirstAfter() int64 {
 		return x.FirstAfter
 	}
 	return 0
+}
+
+func (x *MakeUp) GetManyParents() bool {
+	if x != nil {
+		return x.ManyParents
+	}
+	return false
 }
 
 // KeepPayload gives an execution the payload of its job or schedule as its attempt has got it, for as long as it has
@@ -6203,7 +6211,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
 	"\n" +
 	"start_over\x18\x03 \x01(\bR\tstartOver\x12\x14\n" +
-	"\x05queue\x18\x14 \x01(\bR\x05queue\"\xc8\x01\n" +
+	"\x05queue\x18\x14 \x01(\bR\x05queue\"\xeb\x01\n" +
 	"\x06MakeUp\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x17\n" +
@@ -6213,7 +6221,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vlast_before\x18\x06 \x01(\x03R\n" +
 	"lastBefore\x12\x1f\n" +
 	"\vfirst_after\x18\a \x01(\x03R\n" +
-	"firstAfter\"m\n" +
+	"firstAfter\x12!\n" +
+	"\fmany_parents\x18\b \x01(\bR\vmanyParents\"m\n" +
 	"\vKeepPayload\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

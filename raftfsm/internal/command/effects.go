@@ -70,12 +70,12 @@ func ReadAssignment(r *store.Reader, job, exec string) (*Assignment, error) {
 		return nil, err
 	}
 	a := &Assignment{Job: job, Exec: exec, Execution: x, Record: rec, Payload: rec.Definition.GetPayload()}
-	if x.HasPayload || store.IsGroupRun(x) {
+	if x.HasPayload || x.PayloadKept || store.IsGroupRun(x) {
 		p, err := r.Payload(job, store.PayloadKeyOf(exec, x))
 		if err != nil {
 			return nil, err
 		}
-		if x.HasPayload || p != nil {
+		if x.HasPayload || x.PayloadKept || p != nil {
 			a.Payload = p.GetData()
 		}
 	}

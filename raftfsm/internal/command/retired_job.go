@@ -6,23 +6,16 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// retiredSchedule is the schedule of a job that is no longer declared. Its only due time
-// never comes, whatever the clock says. So also a program that does not know retired jobs
-// starts nothing new, and removes the job with its last execution.
-const retiredSchedule = "@at 1970-01-01T00:00:00Z"
-
 // Retired reports whether a job was retired: its program does not declare it any more, so it starts
 // nothing new, and is removed when its last execution has ended.
-func Retired(def *store.Definition) bool {
-	return def.GetRemoveAfter() && def.GetSchedule() == retiredSchedule
-}
+func Retired(def *store.Definition) bool { return store.IsRetired(def) }
 
 // Retire returns the definition for a job that its program no longer declares. With it the job starts
 // nothing new, and is removed when its last execution has ended. It keeps all that executions need.
 func Retire(def *store.Definition) *store.Definition {
 	out := proto.CloneOf(def)
 	// Never due.
-	out.Schedule = retiredSchedule
+	out.Schedule = store.RetiredSchedule
 	out.FixedDelay = 0
 	out.Until = 0
 	out.MaxRuns = 0

@@ -14,6 +14,11 @@ const (
 	// other entries get their turn in between.
 	MaxRecordsPerCommand = 500
 
+	// MaxRunsPerMakeUp bounds the due times of a MakeUp, and the parents of a record that it runs.
+	MaxRunsPerMakeUp = 250
+	// MaxSkippedParentBytes is the size of its parents at which such a record takes no further one.
+	MaxSkippedParentBytes = 64 << 10
+
 	// MaxImplicitVersionSize is the size of the largest definition whose first version has no record until
 	// the first edit. That edit writes it, too, and no command says how large it is.
 	MaxImplicitVersionSize = 512
@@ -49,6 +54,8 @@ func Weight(c *Command, commandBytes int) int {
 		n += weightPerRun*len(b.Fire.GetRuns()) + weightPerSpan*len(b.Fire.GetSpans())
 	case *Command_Backfill:
 		n += weightPerRun * len(b.Backfill.GetDue())
+	case *Command_MakeUp:
+		n += weightPerRun*max(len(b.MakeUp.GetDue()), 1) + 2*weightPerSpan + weightOfParents(b.MakeUp)
 	case *Command_Load:
 		for _, rec := range b.Load.GetRecords() {
 			n += weightOfRecord(len(rec.Key) + len(rec.Payload))
@@ -90,6 +97,14 @@ func Weight(c *Command, commandBytes int) int {
 		n += weightPerRun + weightOfBytes(commandBytes)
 	}
 	return n
+}
+
+// weightOfParents estimates the runs that a MakeUp creates for the results that the pause of a follower has skipped.
+func weightOfParents(c *MakeUp) int {
+	if !c.GetManyParents() {
+		return 0
+	}
+	return (weightPerRun+2)*MaxRunsPerMakeUp + weightOfBytes(MaxSkippedParentBytes)
 }
 
 // putWeight estimates how much creating or editing a job writes. One small record weighs 1.

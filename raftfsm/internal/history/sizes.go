@@ -40,7 +40,7 @@ func sizeOf(r *store.Reader, job, exec string, x *store.Execution) (size, error)
 	if x.HasLogs {
 		details += attachment(r.Logs(job, exec))
 	}
-	if x.HasPayload {
+	if x.HasPayload || x.PayloadKept {
 		records += attachment(r.Payload(job, exec))
 	}
 	if x.HasCheckpoint {

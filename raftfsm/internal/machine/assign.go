@@ -64,7 +64,7 @@ func (job *jobState) preferredNode() string {
 func (e *entry) rankOf(job *jobState, x *store.Execution) int64 {
 	since := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now))
 	if isGrouped(x) && job.requeuedAt == never {
-		since = e.nextTurn(job)
+		since = e.nextTurn(job) - headStartOf(x)
 	}
 	return Rank(since, x.Priority)
 }

@@ -17,7 +17,7 @@ func (e *entry) countAttachments(x *store.Execution) (n int) {
 	if !e.follows(pruneCountsAttachments) {
 		return 0
 	}
-	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {
+	for _, has := range []bool{x.HasPayload || x.PayloadKept, x.HasCheckpoint, x.HasLogs} {
 		if has {
 			n++
 		}
@@ -129,9 +129,34 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, saved)
 }
 
-// removeCheckpoint removes the checkpoint of an execution, if it has one. The caller writes or removes
-// the execution.
+// keepPayload keeps later edits from changing the payload of an execution that is about to save its first checkpoint.
+// Only the attempt knows which payload it has got, because an edit may have come since.
+func (e *entry) keepPayload(c *command.KeepPayload) (*command.Result, error) {
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	switch {
+	case err != nil:
+		return nil, err
+	case !isCurrentAttempt(x, c.Token):
+		return fenced(c.Token), nil
+	case x.HasPayload || x.PayloadKept:
+		return &command.Result{}, nil
+	}
+	x.PayloadKept = true
+	if err := e.tx.PutPayload(c.Job, c.Execution, c.Payload); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.tx.PutExecution(c.Job, c.Execution, x)
+}
+
+// removeCheckpoint removes the checkpoint of an execution, if it has one, and the payload that was kept for it. The caller
+// writes or removes the execution.
 func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution) error {
+	if x.PayloadKept {
+		x.PayloadKept = false
+		if err := e.removePayload(job, exec, x); err != nil {
+			return err
+		}
+	}
 	if !x.HasCheckpoint {
 		return nil
 	}

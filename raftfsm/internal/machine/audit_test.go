@@ -272,6 +272,8 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("counts %d unfinished executions, has %d", st.Active, c.active)
 	case len(st.Buffer) != c.buffered:
 		return fmt.Errorf("has %d in its buffer, %d rows say so", len(st.Buffer), c.buffered)
+	case st.Owed != c.owed:
+		return fmt.Errorf("counts %d owed records, has %d", st.Owed, c.owed)
 	case st.WaitingTriggers != c.triggers || st.EndedKeyedTriggers != c.keyed || st.EndedTimedTriggers != c.timed:
 		return fmt.Errorf("counts %d, %d and %d triggers, has %d, %d and %d", st.WaitingTriggers, st.EndedKeyedTriggers, st.EndedTimedTriggers, c.triggers, c.keyed, c.timed)
 	case rec.Deleted || st.Paused || st.WaitingTriggers == 0:
@@ -355,7 +357,7 @@ func (a *auditor) triggers(id string) error {
 		a.want[fmt.Sprintf("later %s %d %s", id, t.At, t.Exec)]--
 		return true, nil
 	})
-	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger} {
+	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger, store.OwedWork} {
 		if err == nil {
 			err = a.r.EndedTriggers(id, kind, func(t store.TriggerEntry) (bool, error) {
 				a.want[fmt.Sprintf("kept %s %d %d %s", id, kind, t.At, t.Exec)]--
@@ -377,6 +379,7 @@ type counts struct {
 	on                     map[string]bool // nodes that unfinished executions are for; "" = any
 	queued, pastLimit      uint64
 	triggers, keyed, timed uint64
+	owed                   uint64
 	firstTrigger           int64
 	queuedOn               map[string]bool   // nodes for which executions wait for their turn
 	backfilled             map[uint64]uint64 // unfinished executions, by the number of their backfill
@@ -417,11 +420,17 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if isOwnRun(x) && x.Generation == c.st.Generation && max(x.Due, x.RangeTo) > c.st.LastDue {
 		return fmt.Errorf("%s is beyond the newest instant %d", exec, c.st.LastDue)
 	}
+	if isOwed(x) != (x.OwedSince != never) {
+		return fmt.Errorf("%s is in the index of owed work by mistake, or is missing there: %v", exec, x)
+	}
 	if x.InEndedTriggers {
-		a.want[fmt.Sprintf("kept %s %d %d %s", id, store.EndedTriggerKindOf(x), x.EndedAt, exec)]++
-		if store.EndedTriggerKindOf(x) == store.KeyedTrigger {
+		a.want[fmt.Sprintf("kept %s %d %d %s", id, store.EndedTriggerKindOf(x), store.EndedTriggerEntry(exec, x).At, exec)]++
+		switch store.EndedTriggerKindOf(x) {
+		case store.KeyedTrigger:
 			c.keyed++
-		} else {
+		case store.OwedWork:
+			c.owed++
+		default:
 			c.timed++
 		}
 	} else if exec < c.st.PruneFrom && !x.KeptForGroup && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {

@@ -55,7 +55,7 @@ func (e *entry) completeComeback(job *jobState) error {
 		return nil
 	}
 	job.comesBack = false
-	job.state.RemovedByItself = false
+	job.endRemoval()
 	job.record.Version++
 	job.record.UpdatedAt = e.now
 	job.record.Actor = e.cmd.Actor

@@ -29,6 +29,9 @@ func (e *entry) dismiss(c *command.Dismiss) (*command.Result, error) {
 	x.Dismissed = true
 	x.DismissedBy = e.cmd.Actor
 	res := &command.Result{Status: x.Status, Changed: true}
+	if x.OwedSince != never {
+		return res, e.releaseOwed(job, c.Execution, x)
+	}
 	if err := e.tx.PutExecution(job.id, c.Execution, x); err != nil || !job.isLastFailure(x) {
 		return res, err
 	}

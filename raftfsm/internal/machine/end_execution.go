@@ -30,7 +30,13 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 // waited for this one, and does not pause or remove the job.
 func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	if isActive(x) {
+		if err := e.discountRepeatedFailure(job, x, status); err != nil {
+			return err
+		}
 		e.countOutcome(job, exec, x, status)
+		if err := e.noteTurn(job, x, status, reason); err != nil {
+			return err
+		}
 	}
 	hadPlaceInGroup := x.Group != "" && x.Wait != waitsForTriggerTime
 	x.LeftLine = hadPlaceInGroup && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
@@ -203,6 +209,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	x.DeclinedBy = nil
 	x.DeclinedUntil = never
 	x.Kind = noKind
+	e.settleObligation(x)
 	e.countEnds(job, status, 1)
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err

@@ -104,13 +104,13 @@ func (e *entry) eraseExecution(job *jobState, erasure store.ChangeID, exec strin
 	budget := command.MaxRecordsPerErase
 	keysLeft, err := e.removeFormerKeys(job, one, &budget)
 	if err == nil {
-		err = e.removeParents(job, one, min(storedParents(x), command.MaxRecordsPerErase))
+		err = e.removeParents(job, one, min(store.StoredParents(x), command.MaxRecordsPerErase))
 	}
 	if err != nil {
 		return nil, err
 	}
 	res := &command.Result{Changed: true}
-	if keysLeft || storedParents(x) > 0 {
+	if keysLeft || store.StoredParents(x) > 0 {
 		res.Count = 1
 		err = e.tx.PutExecution(job.id, exec, x)
 	} else {

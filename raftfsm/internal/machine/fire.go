@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -293,6 +294,8 @@ func (e *entry) fireRun(s series, c *command.Fire, run *command.Run) error {
 	lane := e.laneOf(s.job.definition(), periodOf(s, c))
 	newExecution := func() *store.Execution {
 		x := &store.Execution{Generation: s.job.generation(), Group: s.group, Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
+		x.Obligation = e.obligationOfRun(s)
+		x.HeadStart = s.record.GetWaitedInVain()
 		if c.Queue {
 			x.HasOverlap = true
 			x.Overlap = store.Overlap_OVERLAP_QUEUE
@@ -316,27 +319,41 @@ func (e *entry) recordRange(s series, c *command.Span) error {
 		return nil
 	}
 	defer func() { s.state.LastDue = max(s.state.LastDue, c.To) }()
+	obligation, err := e.obligationOfRange(s, c)
+	if err != nil {
+		return err
+	}
+	if s.state.SkipDue != never && c.From == s.state.SkipDue && e.follows(dueTimesHaveObligations) { // no repair may run it
+		if err := e.recordSkipped(s.job, s.keyOf(c.From), &command.Run{Due: c.From}); err != nil {
+			return err
+		}
+		e.closeRange(s)
+	}
 	if s.state.LastRange != "" { // the key of the newest record of a range
 		x, err := e.tx.Execution(s.job.id, s.state.LastRange)
 		if err != nil {
 			return err
 		}
-		sameKind := x != nil && !x.Dismissed && x.Status == c.Status && x.Reason == c.Reason && x.Generation == s.job.state.Generation
+		sameKind := x != nil && !x.Dismissed && x.Status == c.Status && x.Reason == c.Reason && x.Obligation == obligation &&
+			x.Generation == s.job.state.Generation
 		if sameKind && x.RangeTo == s.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo = c.To
 			x.RangeCount += c.Count
 			x.RangeMore = x.RangeMore || c.More // the count is only a lower bound
 			x.EndedAt = e.now
+			if err := e.noteTimings(s, x); err != nil {
+				return err
+			}
 			e.reportRunsNotMade(s.job, s.state.LastRange, x, c.Count)
 			return e.tx.PutExecution(s.job.id, s.state.LastRange, x)
 		}
 	}
-	return e.recordNewRange(s, c)
+	return e.recordNewRange(s, c, obligation)
 }
 
 // recordNewRange writes one new record for a range of due times that do not run. Its key is made from the
 // start of the range.
-func (e *entry) recordNewRange(s series, c *command.Span) error {
+func (e *entry) recordNewRange(s series, c *command.Span, obligation store.Obligation) error {
 	exec, from, count, err := e.findFreeRangeKey(s, c)
 	if err != nil || count == 0 {
 		return err
@@ -344,13 +361,25 @@ func (e *entry) recordNewRange(s series, c *command.Span) error {
 	x := &store.Execution{
 		Generation: s.job.state.Generation, Version: s.job.version(), Group: s.group, Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
-		RangeTo: c.To, RangeCount: count, RangeMore: c.More,
+		RangeTo: c.To, RangeCount: count, RangeMore: c.More, Obligation: obligation,
 	}
-	s.job.countNewRecord()
 	s.state.LastRange = exec
-	s.job.revisitInRetention(exec) // retention's scan may have passed this key already
+	if err := cmp.Or(e.noteTimings(s, x), e.insertRange(s.job, exec, x)); err != nil {
+		return err
+	}
 	e.reportRunsNotMade(s.job, exec, x, count)
-	return e.tx.PutExecution(s.job.id, exec, x)
+	return nil
+}
+
+// insertRange adds the record of a range to the ledger, where retention finds it.
+func (e *entry) insertRange(job *jobState, exec string, x *store.Execution) error {
+	job.countNewRecord()
+	if !isOwed(x) {
+		job.revisitInRetention(exec) // retention's scan may have passed this key already
+	} else if err := e.indexOwed(job, exec, x, e.now); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // findFreeRangeKey finds an unused ledger key for the one record that covers c, a range of due times that

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -187,7 +188,7 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 	if err != nil || !job.exists() || job.generation() != f.Generation {
 		return err
 	}
-	if job.state.Paused {
+	if job.state.Paused && !e.follows(pausedFollowerKeepsResults) {
 		if err := e.countEndsDuringPause(job, endedRuns); err != nil {
 			return err
 		}
@@ -203,6 +204,8 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 			err = e.recordNotFollowed(job, ended, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE)
 		case ended.Depth >= store.DepthMax: // the limit stops jobs that follow each other in a cycle
 			err = e.recordNotFollowed(job, ended, store.Status_STATUS_SKIPPED, store.Reason_REASON_DEPTH)
+		case job.state.Paused:
+			err = e.keepEndDuringPause(job, ended)
 		default:
 			toFollow = append(toFollow, ended)
 		}
@@ -244,6 +247,34 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
 }
 
+// keepEndDuringPause stores a result for which a paused job does not run, as owed work. The results of a pause share a
+// record (SkippedFollowRun), as many as one command can make up for.
+func (e *entry) keepEndDuringPause(job *jobState, ended *endedExecution) error {
+	exec := job.state.SkippedFollowRun
+	x, err := e.tx.Execution(job.id, exec)
+	if err != nil {
+		return err
+	}
+	joins := x != nil && isOwed(x) && x.Reason == store.Reason_REASON_PAUSED &&
+		x.ParentCount < command.MaxRunsPerMakeUp && x.ParentBytes < command.MaxSkippedParentBytes
+	if !joins {
+		exec = followKey(ended)
+		x = e.newFollowing(job, ended)
+		x.Obligation = owed
+		job.state.SkippedFollowRun = exec
+	}
+	x.ParentBytes += uint32(ended.SizeVT())
+	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
+		return err
+	}
+	if !joins {
+		return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
+	}
+	x.EndedAt = e.now
+	e.reportRunsNotMade(job, exec, x, 1)
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
 // recordNotFollowed records that a job does not run after an ended execution (Job.Follow), and why.
 func (e *entry) recordNotFollowed(job *jobState, ended *endedExecution, status store.Status, reason store.Reason) error {
 	exec := followKey(ended)
@@ -283,10 +314,7 @@ func (e *entry) followOnce(job *jobState, endedRuns []*endedExecution) error {
 func (e *entry) followEach(job *jobState, endedRuns []*endedExecution) error {
 	for _, ended := range endedRuns {
 		x := e.newFollowing(job, ended)
-		if job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
-			x.HasOverlap = true
-			x.Overlap = store.Overlap_OVERLAP_QUEUE
-		}
+		queueUnlessOverlapping(job, x)
 		if err := e.createFollowing(job, []*endedExecution{ended}, x); err != nil {
 			return err
 		}
@@ -335,14 +363,6 @@ func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ended
 		}
 	}
 	return nil
-}
-
-// storedParents returns how many records x has of its parents: the executions that caused it (Job.Follow).
-func storedParents(x *store.Execution) uint64 {
-	if x.Reason == store.Reason_REASON_PAUSED { // during a pause, parents are counted but not stored
-		return 0
-	}
-	return x.ParentCount
 }
 
 // removeParents removes the last n records of the runs that caused an execution (its parents). They are

@@ -50,15 +50,23 @@ func (e *entry) noteJobResumed(job *jobState) {
 	job.state.PausedThrough = end - 1 // a due time at the very end is not in the pause
 }
 
-// noteGroupResumed is noteJobResumed for the pause of one group.
+// noteGroupResumed is noteJobResumed for the pause of one group. Call it while that is still stored.
 func (e *entry) noteGroupResumed(job *jobState, group string) error {
 	if job.state.GroupSchedules == 0 {
 		return nil
 	}
 	g, err := e.loadGroupSchedule(job, group)
-	if g != nil {
-		g.PausedThrough = e.now - 1
-		g.FirstSkipped = never
+	if g == nil {
+		return err
+	}
+	g.PausedThrough = e.now - 1
+	g.FirstSkipped = never
+	pause, err := e.tx.GroupPause(job.id, group)
+	if store.IsByProgram(pause) && e.follows(dueTimesHaveObligations) {
+		if g.State.NextDue > g.ExcusedThrough || g.State.NextDue == never { // no due time of an earlier pause is left to plan
+			g.ExcusedFrom = pause.At
+		}
+		g.ExcusedThrough = g.PausedThrough
 	}
 	return err
 }
@@ -99,13 +107,17 @@ func (e *entry) uncountIfGroupRun(job *jobState, x *store.Execution) error {
 	return e.startFixedDelay(s)
 }
 
-// lostItsSchedule reports whether an ended execution is the run of a group whose schedule was removed since.
-func (e *entry) lostItsSchedule(job *jobState, exec string, x *store.Execution) (bool, error) {
+// lostItsSchedule reports whether a redrive is refused because the schedule of the execution's group was removed since.
+// A run that has started may still be repeated by its ID.
+func (e *entry) lostItsSchedule(job *jobState, c *command.Redrive, x *store.Execution) (bool, error) {
 	if !store.IsGroupRun(x) {
 		return false, nil
 	}
 	s, err := e.loadSeries(job, x.Group)
-	return !s.exists() || s.state.Generation != store.KeyGeneration(exec), err
+	if !c.Queue && wasAttempted(x) && e.follows(removedScheduleServesRedrives) {
+		return s.state.GetGeneration() != store.KeyGeneration(c.Execution), err
+	}
+	return store.HasLeft(s.record, c.Execution, x), err
 }
 
 // waitsForJitter reports whether a member of a group is a scheduled run whose start is still to come. A start that a
@@ -131,8 +143,17 @@ func (e *entry) endJitterBefore(job *jobState, g groupState, next *store.Executi
 	if err != nil || run.x.Wait != waitsForReadyTime || !e.waitsForJitter(run.x) {
 		return err
 	}
+	return e.shortenJitter(job, run, e.now)
+}
+
+// shortenJitter gives a run that waits for its jitter an earlier start.
+func (e *entry) shortenJitter(job *jobState, run ledgerRecord, start int64) error {
+	if isInLine(run.x) { // the line is not sorted by time
+		run.x.ReadyAt = start
+		return e.tx.PutExecution(job.id, run.exec, run.x)
+	}
 	if err := e.stopWaiting(job, run.exec, run.x); err != nil {
 		return err
 	}
-	return e.waitForReadyTime(job, run.exec, run.x, e.now)
+	return e.waitForReadyTime(job, run.exec, run.x, start)
 }

@@ -56,7 +56,11 @@ func (e *entry) saveGroupSchedules(job *jobState) error {
 
 // saveGroupSchedule writes a schedule. It deletes a removed one once no run needs its payload.
 func (e *entry) saveGroupSchedule(job *jobState, group string, g *store.GroupSchedule) error {
-	if g.Removed && g.State.Active == 0 {
+	needed, err := e.isScheduleNeeded(job, group, g)
+	if err != nil {
+		return err
+	}
+	if !needed {
 		if err := e.setSharedPayload(job, g, nil); err != nil {
 			return err
 		}
@@ -66,6 +70,41 @@ func (e *entry) saveGroupSchedule(job *jobState, group string, g *store.GroupSch
 		g.Former = nil
 	}
 	return e.tx.PutGroupSchedule(job.id, group, g)
+}
+
+// isScheduleNeeded reports whether a schedule has due times, unfinished runs, or a run that a redrive can repeat. In a
+// group with many unsuccessful executions, it assumes the last.
+func (e *entry) isScheduleNeeded(job *jobState, group string, g *store.GroupSchedule) (bool, error) {
+	if !g.Removed || g.State.Active > 0 {
+		return true, nil
+	}
+	jobRemains := job.exists() || job.state.RemovedByItself
+	if !jobRemains || !job.state.ListsUnsuccessful || !e.follows(removedScheduleServesRedrives) {
+		return false, nil
+	}
+	keys, err := e.firstUnsuccessful(store.GroupID{Job: job.id, Name: group}, 0)
+	if err != nil || len(keys) >= failuresReadMax {
+		return true, err
+	}
+	for _, exec := range keys {
+		x, err := e.tx.Execution(job.id, exec)
+		if err != nil || (x != nil && store.IsGroupRun(x) && wasAttempted(x)) {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// dropRemovedSchedule deletes a group's removed schedule, if it has stayed only for an execution that is being removed.
+func (e *entry) dropRemovedSchedule(job *jobState, group string) error {
+	if !e.follows(removedScheduleServesRedrives) || job.groupSchedules[group] != nil { // saveJob looks at that one
+		return nil
+	}
+	g, err := e.tx.GroupSchedule(job.id, group)
+	if !g.GetRemoved() {
+		return err
+	}
+	return e.saveGroupSchedule(job, group, g)
 }
 
 // setSharedPayload replaces the payload of a schedule. With an empty one, its runs get the job's.
@@ -118,21 +157,24 @@ func (s series) differsFromBaseOf(c *command.ScheduleGroup) bool {
 
 // setTiming gives a group new due times, and returns its series, which it creates if needed.
 func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
-	if s.exists() {
-		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
-	} else {
+	isEdit := s.exists()
+	if !isEdit {
 		s = e.beginSeries(s)
+	}
+	for _, span := range c.Passed {
+		if err := e.recordRange(s, span); err != nil {
+			return s, err
+		}
+	}
+	e.closeRange(s)
+	if isEdit {
+		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
 	}
 	s.record.Version++
 	s.record.FirstSkipped = c.FirstSkipped
 	s.record.Timing = &store.Timing{Schedule: c.Timing.Schedule, FixedDelay: c.Timing.FixedDelay, Until: c.Timing.Until, Since: e.now}
 	e.eff.Scheduled = append(e.eff.Scheduled, command.Scheduled{Job: s.job.id, Group: s.group, At: e.now})
 	s.leavePause(c.PausedThrough)
-	for _, span := range c.Passed {
-		if err := e.recordRange(s, span); err != nil {
-			return s, err
-		}
-	}
 	if c.NextDue == never || c.NextDue > e.now {
 		s.endCatchUp()
 	}
@@ -183,8 +225,16 @@ func (e *entry) unscheduleGroup(job *jobState, c *command.UnscheduleGroup) (*com
 
 // removeSeries ends the due times of a group, and leaves its results to retention.
 func (e *entry) removeSeries(s series) error {
+	if s.record.Removed {
+		return nil
+	}
 	s.record.Removed = true
 	s.job.state.GroupSchedules--
+	s.setWaitedInVain(0)
+	if e.follows(removedScheduleServesRedrives) {
+		s.record.LeftAfter = min(s.state.LastDue, e.now+rateSlack) // a fast clock must not end later due times
+		s.job.state.HadGroupSchedules = true
+	}
 	if err := e.releaseResults(s.job, keptBy(s.record)); err != nil {
 		return err
 	}

@@ -265,6 +265,9 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	if err := e.makeContender(job, g, exec, x); err != nil {
 		return err
 	}
+	if mayPassStarved(job, x) {
+		return e.placeOrPostponeIfTooBig(job, exec, x, (*entry).queueForTurn)
+	}
 	if e.startsAmongMany(x) {
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	}

@@ -246,6 +246,22 @@ const (
 	lostStandbyIsRecorded
 	// Replace asks a node for an item on standby, to take the item over.
 	replaceWaitsForStandby
+	// The record of a due time says whether it is owed, and retention keeps owed work. A range has its timings.
+	dueTimesHaveObligations
+	// A paused follower keeps the results that it skips.
+	pausedFollowerKeepsResults
+	// The removed schedule of a group stays while one of its runs can be redriven.
+	removedScheduleServesRedrives
+	// A retired job keeps its pauses when it is removed.
+	removedJobKeepsPauses
+	// The failures of a group with a schedule count once toward PauseAfterFailures.
+	groupsFailOnce
+	// The time that a group's runs have waited before they missed their deadlines counts for its next run.
+	starvedGroupsGoFirst
+	// Unique passes an execution that is being canceled, and ends the jitter of the run that it returns.
+	uniqueFindsWhatWillRun
+	// The start deadline of a replacement does not begin before its call because of MaxDelay.
+	debounceHasOwnDeadline
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -213,6 +213,10 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.reportProgress(b.ReportProgress)
 	case *command.Command_Checkpoint:
 		return e.saveCheckpoint(b.Checkpoint)
+	case *command.Command_KeepPayload:
+		return e.keepPayload(b.KeepPayload)
+	case *command.Command_MakeUp:
+		return e.makeUp(b.MakeUp)
 	case *command.Command_Redrive:
 		return e.redrive(b.Redrive)
 	case *command.Command_StartTriggers:

@@ -76,9 +76,9 @@ func (e *entry) noteCommand(c *command.Command, res *command.Result) error {
 		if c.Actor != "" && !b.Cancel.UnlessStarted {
 			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_CANCELED, Actor: c.Actor}, b.Cancel.Job)
 		}
-	case *command.Command_Redrive:
+	case *command.Command_Redrive, *command.Command_MakeUp:
 		if c.Actor != "" {
-			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_REDRIVEN, Actor: c.Actor}, b.Redrive.Job)
+			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_REDRIVEN, Actor: c.Actor}, cmp.Or(c.GetRedrive().GetJob(), c.GetMakeUp().GetJob()))
 		}
 	}
 	return nil
@@ -160,6 +160,8 @@ func bulkEffect(c *command.Command, res *command.Result) (job string, count uint
 	switch b := c.Body.(type) {
 	case *command.Command_Backfill:
 		return b.Backfill.Job, res.Count
+	case *command.Command_MakeUp:
+		return b.MakeUp.Job, res.Count
 	case *command.Command_CancelBackfill:
 		return b.CancelBackfill.Job, res.Count
 	case *command.Command_Erase:

@@ -110,6 +110,15 @@ func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	return def.Overlap
 }
 
+// queueUnlessOverlapping has a new execution wait for its turn, unless its job allows overlaps. So it is not skipped,
+// and ends no other.
+func queueUnlessOverlapping(job *jobState, x *store.Execution) {
+	if job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+		x.HasOverlap = true
+		x.Overlap = store.Overlap_OVERLAP_QUEUE
+	}
+}
+
 // triggerOverlapOf returns the overlap policy that a job gives to the trigger x. A trigger with a start
 // time is queued while the job is busy, unless overlaps are allowed.
 func triggerOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {

@@ -186,20 +186,29 @@ func (e *entry) pauseThatAwaits(job *jobState, x *store.Execution) (*store.Group
 // running when the pause began.
 const failuresReadMax = 16
 
-// findFailure returns the key of an execution whose repair a pause waits for, "" if it finds none.
-func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec string, _ error) {
-	var candidates []string                                                       // they have ended since the pause began
+// firstUnsuccessful returns the keys of a group's first unsuccessful executions from a position on, up to failuresReadMax
+// for each node.
+func (e *entry) firstUnsuccessful(id store.GroupID, from uint64) (keys []string, _ error) {
 	nodes := append([]string{anyNode}, slices.Sorted(maps.Keys(e.m.sessions))...) // the job may run on every node
 	for _, node := range nodes {
 		id.Node = node
-		end := len(candidates) + failuresReadMax
-		err := e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
-			candidates = append(candidates, m.Exec)
-			return len(candidates) < end
+		end := len(keys) + failuresReadMax
+		err := e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: from}, func(m store.Member) bool {
+			keys = append(keys, m.Exec)
+			return len(keys) < end
 		})
 		if err != nil {
-			return "", err
+			return nil, err
 		}
+	}
+	return keys, nil
+}
+
+// findFailure returns the key of an execution whose repair a pause waits for, "" if it finds none.
+func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec string, _ error) {
+	candidates, err := e.firstUnsuccessful(id, pause.Number) // they have ended since the pause began
+	if err != nil {
+		return "", err
 	}
 	for _, candidate := range candidates {
 		x, err := e.tx.Execution(id.Job, candidate)
@@ -217,10 +226,10 @@ func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec str
 func (e *entry) endGroupPause(job *jobState, name string) error {
 	job.state.PausedGroups--
 	e.reportGroupPause(command.GroupPauseChange{Job: job.id, Group: name, Self: e.cmd.GetResumeGroup() == nil, Actor: e.cmd.Actor})
-	if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
+	if err := e.noteGroupResumed(job, name); err != nil {
 		return err
 	}
-	if err := e.noteGroupResumed(job, name); err != nil {
+	if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
 		return err
 	}
 	ids, err := e.tx.GroupsNamed(job.id, name)

@@ -526,7 +526,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
 // error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
 func (s *restorePreparer) recountTriggers(job *jobState) error {
-	countsTriggers := job.state.WaitingTriggers > 0 || job.state.EndedKeyedTriggers > 0 || job.state.EndedTimedTriggers > 0
+	countsTriggers := job.state.WaitingTriggers > 0 || job.state.EndedKeyedTriggers > 0 || job.state.EndedTimedTriggers > 0 || job.state.Owed > 0
 	if !s.pageHasTriggers && !countsTriggers {
 		return nil // the scans would take longer than all else for the job
 	}
@@ -534,6 +534,7 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 	waiting := uint64(0)
 	job.state.EndedKeyedTriggers = 0
 	job.state.EndedTimedTriggers = 0
+	job.state.Owed = 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
 			*n++
@@ -546,6 +547,9 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 	}
 	if waiting != job.state.WaitingTriggers {
 		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, job.state.WaitingTriggers, waiting)
+	}
+	if err := s.tx.EndedTriggers(id, store.OwedWork, count(&job.state.Owed)); err != nil {
+		return err
 	}
 	// Ended triggers are in two indexes: those with an idempotency key, and those with only a start time.
 	if err := s.tx.EndedTriggers(id, store.KeyedTrigger, count(&job.state.EndedKeyedTriggers)); err != nil {

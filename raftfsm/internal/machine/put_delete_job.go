@@ -21,10 +21,13 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	}
 	oldVersion := job.version()
 	idWasUnknown := job.record == nil // a deleted job has a record until retention removes it
-	if !job.exists() {
-		err = e.createJob(job, c)
-	} else {
+	switch {
+	case c.ReturnsFrom != 0:
+		err = e.returnJob(job, c)
+	case job.exists():
 		err = e.editJob(job, c)
+	default:
+		err = e.createJob(job, c)
 	}
 	if err != nil {
 		return nil, err
@@ -58,7 +61,11 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 	if job.exists() && proto.Equal(job.definition(), c.Definition) {
 		return &command.Result{Version: cur}
 	}
-	if !job.exists() && job.leftToDelete() > 0 {
+	if c.ReturnsFrom != 0 && !job.mayReturnFrom(c.ReturnsFrom) {
+		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
+	}
+	returnsWithPauses := c.ReturnsFrom != 0 && store.OnlyKeepsPauses(job.state)
+	if !job.exists() && job.leftToDelete() > 0 && !returnsWithPauses {
 		return &command.Result{Code: command.Code_CODE_STALE, Count: job.leftToDelete()} // the deletion of a job with this ID is under way
 	}
 	if c.BaseVersion != cur || (job.exists() && job.changedSinceProposed(c)) {
@@ -117,7 +124,7 @@ func (job *jobState) resetState() {
 	*job.state = store.Schedule{
 		Generation: job.record.Generation,
 		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed, Pruned: job.state.Pruned,
-		BareKeys: job.state.BareKeys,
+		BareKeys: job.state.BareKeys, Owed: job.state.Owed,
 	}
 }
 
@@ -151,6 +158,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	passedInOldSchedule := c.Overdue
 	if err := e.recordPassedDueTimes(job, passedInOldSchedule); err != nil {
 		return err
+	}
+	if old.Schedule != c.Definition.Schedule {
+		e.closeRange(job.ownSeries())
 	}
 	if err := e.recallAhead(job); err != nil { // takes back runs that were prepared under the old version
 		return err
@@ -320,6 +330,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if res := refuseDelete(job, c); res != nil {
 		return res, nil
 	}
+	e.keepOrDropPauses(job, c)
 	if job.exists() {
 		if unrecordedDueTimes := c.Overdue; unrecordedDueTimes != nil {
 			if err := e.recordRange(job.ownSeries(), unrecordedDueTimes); err != nil {
@@ -335,6 +346,9 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	}
 	if err := e.removeGroupSchedules(job); err != nil {
 		return nil, err
+	}
+	if store.OnlyKeepsPauses(job.state) {
+		return &command.Result{Version: job.record.Version, Changed: true}, e.saveJob(job)
 	}
 	if err := e.removeGroupPauses(job); err != nil {
 		return nil, err

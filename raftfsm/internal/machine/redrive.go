@@ -21,6 +21,11 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err := e.planComeback(job, x); err != nil {
 		return nil, err
 	}
+	return e.runAgain(job, c, x)
+}
+
+// runAgain is redrive for an execution that the caller has read.
+func (e *entry) runAgain(job *jobState, c *command.Redrive, x *store.Execution) (_ *command.Result, err error) {
 	if x.InPlainGroup, err = e.belongsInPlainGroup(job, x); err != nil {
 		return nil, err
 	}
@@ -134,7 +139,7 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 	if superseded && c.Queue && e.follows(unsuccessfulAreListed) { // a redrive of this execution alone is still allowed
 		return conflict("execution %s was replaced by a later trigger (%s)", id, x.Status), nil
 	}
-	if lost, err := e.lostItsSchedule(job, c.Execution, x); lost || err != nil {
+	if lost, err := e.lostItsSchedule(job, c, x); lost || err != nil {
 		return conflict("execution %s is of a schedule that was removed, with its payload (%s)", id, x.Status), err
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade

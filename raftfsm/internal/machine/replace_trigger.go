@@ -140,6 +140,9 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 // takeOver gives an unstarted execution the payload, time and options of a trigger that replaces it.
 func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *store.Execution) (*command.Result, error) {
 	at := replacedTime(c, x)
+	if job.definition().StartDeadline > 0 && e.follows(debounceHasOwnDeadline) {
+		at = max(at, min(c.At, e.now))
+	}
 	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
 	hasPlace := x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode
 	keepsPlace := hasPlace && !startsLater && !e.m.isSweptForOverlap(groupOf(job, x)) // that sweep would end it there

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -89,7 +90,11 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 	selected := p.selected
 	left := &p.removalBudget
 	for i, one := range selected {
-		if kept, err := e.keepIfOnlyTooMany(job, p, one); err != nil {
+		keep := e.keepIfOnlyTooMany
+		if one.x.OwedSince != never {
+			keep = e.keepIfStillOwed
+		}
+		if kept, err := keep(job, p, one); err != nil {
 			return nil, err
 		} else if kept {
 			continue
@@ -107,7 +112,7 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 		if left.attachments < 0 {
 			return selected[i:], nil
 		}
-		parents := storedParents(one.x)
+		parents := store.StoredParents(one.x)
 		if err := e.removeParents(job, one, min(parents, left.parents)); err != nil {
 			return nil, err
 		}
@@ -160,8 +165,10 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if err := e.unindexFailure(job.id, one.exec, one.x); err != nil {
 		return err
 	}
-	if err := e.unlistUnsuccessful(job, one.exec, one.x); err != nil {
-		return err
+	if one.x.UnsuccessfulPosition != 0 {
+		if err := cmp.Or(e.unlistUnsuccessful(job, one.exec, one.x), e.dropRemovedSchedule(job, one.x.Group)); err != nil {
+			return err
+		}
 	}
 	if err := e.noteBeyondRepair(job, one.x); err != nil {
 		return err

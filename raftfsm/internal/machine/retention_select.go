@@ -24,6 +24,8 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	}
 	x.KeptUntilAge = e.staysUntilAge(x)
 	switch {
+	case isOwed(x):
+		return e.indexOwed(job, exec, x, e.now)
 	case x.Key != "" || isTimedTrigger(x) || x.KeptUntilAge:
 		return e.indexEndedTrigger(job, exec, x)
 	case x.KeptForGroup:
@@ -39,14 +41,14 @@ func (e *entry) indexEndedTrigger(job *jobState, exec string, x *store.Execution
 	x.InEndedTriggers = true
 	kind := store.EndedTriggerKindOf(x)
 	*job.endedTriggerCounter(kind)++
-	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	return e.tx.PutEndedTrigger(job.id, kind, store.EndedTriggerEntry(exec, x))
 }
 
-// staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group.
-// Retention keeps such a trigger until the age limit, however many newer records there are. It reports false for a
-// trigger with a lasting key, which stays that long anyway.
+// staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group, or
+// an owed run that has failed. Retention keeps it until the age limit, however many newer records there are. It
+// reports false for a trigger with a lasting key, which stays that long anyway.
 func (e *entry) staysUntilAge(x *store.Execution) bool {
-	hasOwnWork := x.HasPayload || (x.Group != "" && !store.IsGroupRun(x))
+	hasOwnWork := x.HasPayload || (x.Group != "" && !store.IsGroupRun(x)) || (x.Obligation == owed && failed(x.Status))
 	return x.Status != store.Status_STATUS_SUCCEEDED && hasOwnWork && !store.HasLastingKey(x) && e.follows(failedTriggersStayUntilAge)
 }
 
@@ -71,17 +73,21 @@ func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Executi
 		return nil
 	}
 	kind := store.EndedTriggerKindOf(x)
+	listed := store.EndedTriggerEntry(exec, x)
+	x.OwedSince = never
 	x.InEndedTriggers = false
 	x.KeptUntilAge = false
 	*job.endedTriggerCounter(kind)--
-	return e.tx.DeleteEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	return e.tx.DeleteEndedTrigger(job.id, kind, listed)
 }
 
-// endedTriggerCounter returns the job's counter for ended triggers of a kind: those that stay
-// until the age limit, or the others.
+// endedTriggerCounter returns the job's counter for the ended triggers of a kind.
 func (job *jobState) endedTriggerCounter(kind store.EndedTriggerKind) *uint64 {
-	if kind == store.KeyedTrigger {
+	switch kind {
+	case store.KeyedTrigger:
 		return &job.state.EndedKeyedTriggers
+	case store.OwedWork:
+		return &job.state.Owed
 	}
 	return &job.state.EndedTimedTriggers
 }
@@ -159,7 +165,7 @@ func (job *jobState) recordsOverLimit(c *command.Prune, keysOutlastCount bool) u
 		return 0
 	}
 	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
-	ended := minus(job.ledgerSize(), job.countUnfinished()+job.state.KeptForGroups)
+	ended := minus(job.ledgerSize(), job.countUnfinished()+job.state.KeptForGroups+job.state.Owed)
 	if keysOutlastCount {
 		ended = minus(ended, job.state.EndedKeyedTriggers)
 	}
@@ -167,14 +173,14 @@ func (job *jobState) recordsOverLimit(c *command.Prune, keysOutlastCount bool) u
 }
 
 // selectExpiredKeyedTriggers selects for removal the triggers with an idempotency key that ended before the
-// age limit.
+// age limit, and owed work of that age.
 func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
 	tooOld := func(endedAt int64) bool { return endedAt < p.endedBefore }
-	expired, err := e.oldestEndedTriggers(job, p.maxSelected, tooOld, store.KeyedTrigger)
+	expired, err := e.oldestEndedTriggers(job, p.maxSelected, tooOld, store.KeyedTrigger, store.OwedWork)
 	if err != nil {
 		return err
 	}
-	for _, t := range expired {
+	for _, t := range expired[:min(len(expired), p.maxSelected)] {
 		if err := e.selectEndedTrigger(job, p, t.Exec); err != nil {
 			return err
 		}

@@ -2,7 +2,9 @@ package machine
 
 import (
 	"fmt"
+	"math"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -108,3 +110,72 @@ func (s series) reachedMaxRuns() bool {
 // endsAtMaxRuns reports whether MaxRuns leaves the series without a due time. That of a group keeps its due times,
 // because an edit that raises the limit could not give them back.
 func (s series) endsAtMaxRuns() bool { return s.reachedMaxRuns() && !s.isOfGroup() }
+
+// runsLeft returns how many of n further runs MaxRuns allows.
+func (s series) runsLeft(n int) int {
+	limit := uint64(s.job.definition().MaxRuns)
+	if limit == 0 {
+		return n
+	}
+	return int(min(uint64(n), limit-min(limit, s.state.Runs)))
+}
+
+// owes reports whether no later run makes up for a due time of one of the series' schedules.
+func (s series) owes(schedule string, fixedDelay int64) bool {
+	return store.Owes(s.job.definitionOrNil(), schedule, fixedDelay)
+}
+
+// obligationOfRun returns the obligation with which a run of the series begins.
+func (e *entry) obligationOfRun(s series) store.Obligation {
+	schedule := s.job.definition().Schedule
+	if s.isOfGroup() {
+		schedule = s.record.Timing.Schedule
+	}
+	if s.owes(schedule, s.fixedDelay()) && e.follows(dueTimesHaveObligations) {
+		return owed
+	}
+	return unknownObligation
+}
+
+// obligationOfRange returns what it means that some due times of a series do not run.
+func (e *entry) obligationOfRange(s series, c *command.Span) (store.Obligation, error) {
+	if !e.follows(dueTimesHaveObligations) {
+		return unknownObligation, nil
+	}
+	if s.isOfGroup() && c.Reason == store.Reason_REASON_PAUSED { // the planner ends a range where such a pause begins or ends
+		pause, err := e.groupPause(s.job, s.group)
+		isExcused := store.IsByProgram(pause) && pause.At <= c.From
+		wasExcused := s.record.ExcusedFrom <= c.From && c.From <= s.record.ExcusedThrough
+		if isExcused || wasExcused || err != nil {
+			return excused, err
+		}
+	}
+	present, err := e.timingsSince(s, math.MaxInt64)
+	if len(present) > 0 && s.owes(present[0].Schedule, present[0].FixedDelay) {
+		return owed, err
+	}
+	return optional, err
+}
+
+// timingsSince returns the timings of a series since a time, newest first. An edit under way is not among them.
+func (e *entry) timingsSince(s series, since int64) ([]*store.Timing, error) {
+	if s.isOfGroup() {
+		return store.GroupTimings(s.record, since), nil
+	}
+	return e.tx.JobTimings(s.job.id, since)
+}
+
+// noteTimings lets the record of a range say which due times it has, whatever becomes of the schedule.
+func (e *entry) noteTimings(s series, x *store.Execution) (err error) {
+	if x.RangeCount > 1 && x.RangeTimings == nil && e.follows(dueTimesHaveObligations) {
+		x.RangeTimings, err = e.timingsSince(s, x.Due)
+	}
+	return err
+}
+
+// closeRange keeps the due times of a new schedule out of the series' newest range, which has the timings of the old one.
+func (e *entry) closeRange(s series) {
+	if e.follows(dueTimesHaveObligations) {
+		s.state.LastRange = ""
+	}
+}

@@ -32,7 +32,7 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 		return res, err
 	}
 	if c.Unique && c.Group != "" {
-		if earlier, err := e.findUnfinishedInGroup(job, c.Group); earlier != nil || err != nil {
+		if earlier, err := e.answerUnique(job, c); earlier != nil || err != nil {
 			return earlier, err
 		}
 	}
@@ -82,6 +82,7 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
 	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
+		e.queueIfUnique(job, c, x)
 		if first == nil {
 			first = x
 		}

@@ -1843,7 +1843,7 @@ type Schedule struct {
 	SkipDue            int64    `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                                    // this due time is skipped, because a caller asked for it; 0 = none
 	UnstartedFollowRun string   `protobuf:"bytes,30,opt,name=unstarted_follow_run,json=unstartedFollowRun,proto3" json:"unstarted_follow_run,omitempty"`  // execution key of the follower that new ends join until it starts
 	SkippedFollowRun   string   `protobuf:"bytes,31,opt,name=skipped_follow_run,json=skippedFollowRun,proto3" json:"skipped_follow_run,omitempty"`        // execution key of the record that counts ends during this pause
-	FailuresAtResume   uint32   `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"`       // failures in a row when the job was resumed: they do not pause it again
+	FailuresAtResume   uint32   `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"`       // failures in a row that do not count toward a pause: from before a resume, or repeated ones of a group
 	EndedKeyedTriggers uint64   `protobuf:"varint,38,opt,name=ended_keyed_triggers,json=endedKeyedTriggers,proto3" json:"ended_keyed_triggers,omitempty"` // ended triggers with an idempotency key: kept/{job}/{KeyedTrigger}
 	EndedTimedTriggers uint64   `protobuf:"varint,39,opt,name=ended_timed_triggers,json=endedTimedTriggers,proto3" json:"ended_timed_triggers,omitempty"` // ended triggers that had a time of their own: kept/{job}/{TimedTrigger}
 	PruneFrom          string   `protobuf:"bytes,40,opt,name=prune_from,json=pruneFrom,proto3" json:"prune_from,omitempty"`                               // records before this one are unfinished or in kept/: retention need not look at them
@@ -1873,12 +1873,12 @@ type Schedule struct {
 	GroupSchedules    uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"`            // records groupschedules/{job}/ that are not removed
 	PausedThrough     int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`               // the last moment of the newest pause that has ended while groups had schedules
 	KeptForGroups     uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`             // records with kept_for_group that are not in kept/
-	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                        // when the job was last declared again after it had been retired with such schedules
+	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                        // when the job was last declared again after it had been retired; below feature level 8, only with such schedules
 	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"`   // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
 	RunsRepairedUntil int64  `protobuf:"varint,261,opt,name=runs_repaired_until,json=runsRepairedUntil,proto3" json:"runs_repaired_until,omitempty"` // while the newest success of a scheduled job is no plain run: the last that was one, or the job's creation
 	// From feature level 8 on.
 	BareKeys          uint64 `protobuf:"varint,270,opt,name=bare_keys,json=bareKeys,proto3" json:"bare_keys,omitempty"`                              // in bare/{job}/
-	Owed              uint64 `protobuf:"varint,271,opt,name=owed,proto3" json:"owed,omitempty"`                                                      // in owed/{job}/; ended_keyed_triggers counts them, too
+	Owed              uint64 `protobuf:"varint,271,opt,name=owed,proto3" json:"owed,omitempty"`                                                      // in owed/{job}/
 	HadGroupSchedules bool   `protobuf:"varint,272,opt,name=had_group_schedules,json=hadGroupSchedules,proto3" json:"had_group_schedules,omitempty"` // the schedule of a group was removed
 	FailureStreak     uint64 `protobuf:"varint,273,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"`               // numbers the series of failures that count toward a pause
 	StarvedGroups     uint64 `protobuf:"varint,274,opt,name=starved_groups,json=starvedGroups,proto3" json:"starved_groups,omitempty"`               // schedules of groups with waited_in_vain

@@ -1,0 +1,69 @@
+package machine
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A job that has left the program's code, as in a rollback, returns as the same job: with its generation, and so its
+// keys and failures, and with its pauses. Its absence counts as an outage.
+
+// keepOrDropPauses notes the pauses of a retired job that is about to be removed. Any other Delete gives them up.
+func (e *entry) keepOrDropPauses(job *jobState, c *command.Delete) {
+	st := job.state
+	switch {
+	case !c.Retired && st.KeepsPauses:
+		job.endRemoval() // without its pauses, it must not return as the same job
+	case c.Retired && job.exists() && (st.Paused || st.PausedGroups > 0) && e.follows(removedJobKeepsPauses):
+		st.KeepsPauses = true
+		st.WasPaused = st.Paused
+		st.WasPausedUntil = st.PauseUntil
+	}
+}
+
+// endRemoval forgets what the removal of a job has noted for its return.
+func (job *jobState) endRemoval() {
+	job.state.RemovedByItself = false
+	job.state.KeepsPauses = false
+	job.state.WasPaused = false
+	job.state.WasPausedUntil = never
+}
+
+// mayReturnFrom reports whether a job is still at the version that has retired or removed it.
+func (job *jobState) mayReturnFrom(version uint64) bool {
+	return job.record.GetVersion() == version && (job.exists() || job.state.RemovedByItself)
+}
+
+// returnJob gives a retired or removed job a definition again.
+func (e *entry) returnJob(job *jobState, c *command.Put) error {
+	if !job.exists() {
+		if err := e.undoRemoval(job); err != nil {
+			return err
+		}
+	}
+	job.state.ReturnedAt = e.now
+	return e.editJob(job, c)
+}
+
+func (e *entry) undoRemoval(job *jobState) error {
+	last, err := e.tx.Version(job.id, job.record.Version-1) // the deletion is a version of its own
+	if err != nil {
+		return err
+	}
+	if !store.IsRetired(last.GetDefinition()) { // it has finished its schedule, and begins another
+		job.state.Runs = 0
+	}
+	job.makeRecordWritable()
+	job.record.Deleted = false
+	if job.state.WasPaused { // the removal has left the other details
+		job.state.Paused = true
+		err = e.setPauseEnd(job, job.state.WasPausedUntil)
+	} else if job.state.PausedAt != never {
+		err = e.clearPause(job)
+	}
+	if err != nil {
+		return err
+	}
+	job.endRemoval()
+	return e.unlistRemovedSuccesses(job)
+}

@@ -1,0 +1,86 @@
+package store
+
+import "slices"
+
+// NeverRan reports whether a record is for due times, or runs after other jobs, that were skipped, missed or dropped.
+func NeverRan(x *Execution) bool {
+	status := x.GetStatus()
+	return (status == Status_STATUS_SKIPPED || status == Status_STATUS_MISSED || status == Status_STATUS_DROPPED) && x.Origin != Origin_ORIGIN_TRIGGER
+}
+
+// StoredParents returns how many records an execution has of the results that have caused it. Below feature level 8, a
+// pause only counts them.
+func StoredParents(x *Execution) uint64 {
+	if x.Reason == Reason_REASON_PAUSED && x.Obligation == Obligation_OBLIGATION_UNKNOWN {
+		return 0
+	}
+	return x.ParentCount
+}
+
+// WhyNoMakeUp returns what in its record keeps work that never ran from running later, "" if nothing does.
+func WhyNoMakeUp(x *Execution) string {
+	switch {
+	case x.Reason == Reason_REASON_DEPTH:
+		return "too many jobs follow each other"
+	case StoredParents(x) < x.ParentCount:
+		return "below feature level 8, a pause keeps no results for a follower"
+	}
+	return ""
+}
+
+// IsByProgram reports whether the program has paused a group, and neither a person nor a failure. p may be nil.
+func IsByProgram(p *GroupPause) bool { return p != nil && p.Actor == "" }
+
+// HasLeft reports whether the schedule that has made a record was removed since. g is the group's present one, or nil.
+func HasLeft(g *GroupSchedule, exec string, x *Execution) bool {
+	return g == nil || g.Removed || g.State.Generation != KeyGeneration(exec) || (g.LeftAfter != 0 && x.Due <= g.LeftAfter)
+}
+
+// IsBackfilled reports whether one of a job's backfills covers its due times from first to last.
+func IsBackfilled(backfills []*BackfillCount, first, last int64) bool {
+	return slices.ContainsFunc(backfills, func(b *BackfillCount) bool { return !b.Closed && b.First <= first && last <= b.Last })
+}
+
+// A Debtor is a job, as far as it decides whether its work that never ran is still open.
+type Debtor struct {
+	Job        string
+	State      *Schedule
+	Definition *Definition // also of a job that has removed itself; nil if a caller has deleted it
+}
+
+// Debtor reads what IsOpen needs of a job besides its two records, which may be nil.
+func (r records) Debtor(id string, job *Job, st *Schedule) (Debtor, error) {
+	d := Debtor{Job: id, State: st}
+	switch {
+	case !job.GetDeleted():
+		d.Definition = job.GetDefinition()
+	case st.GetRemovedByItself():
+		last, err := r.Version(id, job.Version-1) // the deletion is a version of its own
+		d.Definition = last.GetDefinition()
+		return d, err
+	}
+	return d, nil
+}
+
+// IsOpen reports whether work that never ran has still to be done. It has not if its job or schedule is gone, if later
+// runs have used up MaxRuns, or if a backfill has covered it.
+func (r records) IsOpen(d Debtor, exec string, x *Execution) (bool, error) {
+	if d.Definition == nil || d.State.GetGeneration() != x.Generation {
+		return false, nil
+	}
+	allowsRun := func(st *Schedule) bool { return d.Definition.MaxRuns == 0 || st.Runs < uint64(d.Definition.MaxRuns) }
+	switch {
+	case IsGroupRun(x):
+		g, err := r.GroupSchedule(d.Job, x.Group)
+		return !HasLeft(g, exec, x) && allowsRun(g.State), err
+	case x.Origin == Origin_ORIGIN_SCHEDULE:
+		backfills, err := r.Backfills(d.Job)
+		return allowsRun(d.State) && !IsBackfilled(backfills, x.Due, max(x.Due, x.RangeTo)), err
+	}
+	return true, nil
+}
+
+// Owes reports whether no later run makes up for a due time of a schedule in a job with some policies.
+func Owes(policies *Definition, schedule string, fixedDelay int64) bool {
+	return (policies.GetMisfire() == Misfire_MISFIRE_ALL && fixedDelay == 0) || hasOnlyDates(schedule)
+}
