@@ -345,6 +345,8 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	add(q.Kind != "", "kind "+q.Kind)
 	add(!q.Labels.isZero(), "labels "+q.Labels.String())
 	add(q.Key != "", "one key")
+	add(q.NeverRan, "never ran")
+	add(narrowing.Owed, "owed")
 	add(q.Stage != "", "stage "+string(q.Stage))
 	add(narrowing.Phase != "", "phase "+string(narrowing.Phase))
 	add(len(statuses) > 0, "status "+strings.Join(statuses, " or "))

@@ -327,6 +327,16 @@ func sharedOwner(field, owner string) error {
 	return invalid(field, "%q is the owner of both a Declare and the jobs of Func and Define, which would remove each other; choose another for one of them", owner)
 }
 
+// isOfCode reports whether a definition comes from this program's Func or Define.
+func (s *Scheduler) isOfCode(def *store.Definition) bool {
+	if ownerOf(def) != s.options.Owner {
+		return false
+	}
+	s.defined.mu.Lock()
+	defer s.defined.mu.Unlock()
+	return !s.defined.ownerIsUsed
+}
+
 // checkOwnerIsFree refuses a Declare that would remove the jobs of Func and Define.
 func (s *Scheduler) checkOwnerIsFree(owner string) error {
 	if owner != s.options.Owner {

@@ -17,6 +17,7 @@ import (
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/makeup"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -385,11 +386,14 @@ func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedE
 // If the execution was triggered with a payload, Redrive uses that payload again. While the job is busy, Redrive
 // returns ErrConflict for an execution that has run, unless the overlap policy allows or queues it.
 //
-// Redrive also runs a trigger that was missed, skipped or dropped, and a run after another job
-// (Job.Follow) that was missed because of a restore. If its job is busy, it waits for its turn, whatever
-// Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
-// time, until the execution has ended. Redrive returns ErrNotFound after Delete, or once a removed job has been
-// created again.
+// Redrive also runs what was missed, skipped or dropped: a trigger, a due time, or a run after another job (Job.Follow).
+// If its job is busy, it waits for its turn, whatever Job.StartDeadline says. A due time runs with its Due and the present
+// payload of its schedule, and counts toward Job.MaxRuns. The record of a range becomes one execution for each of its due
+// times, and Redrive returns the first.
+//
+// A job that Job.RemoveAfter or Declare has removed comes back, without a due time, until the execution has ended. Redrive
+// returns ErrNotFound after Delete, or once Put or Declare has created a removed job again. After Unschedule, it takes
+// only the runs of that schedule that had started.
 //
 // An item with a Group goes to the end of its group. If the group is paused or the job has PauseGroupOnFailure,
 // the item returns to its old place in the group, if it had one.
@@ -482,6 +486,35 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	if err != nil {
 		return Execution{}, err
 	}
+	res, err := s.redrive(ctx, c, job, exec, o)
+	if err != nil {
+		return Execution{}, err
+	}
+	s.watchIfRetired(job)
+	return s.executionAfter(job, res), nil
+}
+
+// redrive commits the commands that run one record again, or for the first time.
+func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec string, o RedriveOptions) (*raftfsm.Result, error) {
+	if err := c.MakeCurrent(ctx); err != nil {
+		return nil, err
+	}
+	var x *store.Execution
+	err := s.view(func(r *store.Reader) (err error) {
+		x, err = r.Execution(job, exec)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if store.NeverRan(x) && !raftfsm.IsRedrivable(x) {
+		repair := makeup.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, Due: store.Always}
+		if err := repair.Add(ctx, job, exec, makeup.StandsForMany(x)); err != nil {
+			return nil, err
+		}
+		err := repair.Flush(ctx)
+		return repair.First, err
+	}
 	var needs commit.Need
 	if o.StartOver {
 		needs = commit.Need{Level: raftfsm.Level4, Field: "RedriveOptions.StartOver"}
@@ -489,10 +522,9 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
 	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
-		return Execution{}, s.explainIfRunning(job, exec, redriven.Res, err)
+		return nil, s.explainIfRunning(job, exec, redriven.Res, err)
 	}
-	s.watchIfRetired(job)
-	return s.executionAfter(job, redriven.Res), nil
+	return redriven.Res, nil
 }
 
 // executionAfter returns the execution that a committed command has created or changed. The call must not
@@ -519,7 +551,7 @@ type Parent struct {
 
 // Parents lists the executions whose ends caused execution id, oldest first: if job B follows job A,
 // the parents of an execution of B are executions of A. The list lasts until retention removes
-// execution id. It is empty if that was skipped with ReasonPaused, which stores only their number.
+// execution id.
 func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, error] {
 	job, exec, err := splitExecution(id)
 	if err != nil {
@@ -602,14 +634,17 @@ func stageAt(x *store.Execution, now time.Time) Stage {
 
 // statuses returns the statuses that the query asks for by Status and Stage, nil if it asks for any.
 func (q Query) statuses() *ledger.Statuses {
-	if len(q.Status) == 0 && q.Stage == "" {
+	if len(q.Status) == 0 && q.Stage == "" && !q.NeverRan {
 		return nil
 	}
 	out := ledger.AnyStatus()
 	if q.Stage != "" {
 		*out = stageStatuses[q.Stage]
 	}
-	lacks := func(s Status) bool { return len(q.Status) > 0 && !slices.Contains(q.Status, s) }
+	lacks := func(s Status) bool {
+		isLeftOut := s == StatusSkipped || s == StatusMissed || s == StatusDropped
+		return (len(q.Status) > 0 && !slices.Contains(q.Status, s)) || (q.NeverRan && !isLeftOut)
+	}
 	if lacks(StatusPending) {
 		out.Waiting = false
 		out.Retrying = false

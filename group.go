@@ -105,6 +105,9 @@ func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[Paus
 		}
 		from := bridge.ScopeOf(ctx).FirstGroup
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
+			if st, err := r.Schedule(job); err != nil || st.GetKeepsPauses() { // the job is removed
+				return nil, false, err
+			}
 			err = r.GroupPauses(job, from, func(name string, p *store.GroupPause) bool {
 				from = name
 				more = len(items) == ledger.PageSize

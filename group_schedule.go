@@ -221,8 +221,9 @@ func scheduleAll[T any](ctx context.Context, s *Scheduler, job string, all []Gro
 	if err != nil {
 		return 0, err
 	}
+	schedule := func(i int) Schedule { return Schedule{all[i].Schedule.builder.AllowingEarlyEnd()} }
 	request := func(i int) groupschedules.Request {
-		return groupschedules.Request{Group: all[i].Group, Timing: all[i].Schedule.timing(), Payload: payload(i)}
+		return groupschedules.Request{Group: all[i].Group, Timing: schedule(i).timing(), Payload: payload(i)}
 	}
 	explain := func(i int, err error) error {
 		if errors.Is(err, planner.ErrPassed) {
@@ -239,7 +240,7 @@ func scheduleAll[T any](ctx context.Context, s *Scheduler, job string, all []Gro
 			return 0, explain(i, invalid("group", "is in the list twice"))
 		}
 		listed[all[i].Group] = true
-		if err := s.checkGroupSchedule(job, all[i].Schedule, request(i)); err != nil {
+		if err := s.checkGroupSchedule(job, schedule(i), request(i)); err != nil {
 			return 0, explain(i, err)
 		}
 	}

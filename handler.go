@@ -148,6 +148,7 @@ type handlerCall struct {
 	logged         atomic.Bool
 	detached       atomic.Bool // calls with its context do not need the record of its execution
 	steps          stepState
+	shared         agent.SharedPayload
 }
 
 // fail makes the attempt fail, whatever the handler returns. It is for functions such as
@@ -191,6 +192,7 @@ type handlerCallKey struct{}
 // cannot get it must not start from the beginning.
 func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt) (*handlerCall, error) {
 	c := &handlerCall{node: node, attempt: a, ctx: ctx}
+	c.shared.Watch(a)
 	if !a.HasCheckpoint {
 		return c, nil
 	}
@@ -248,7 +250,8 @@ type Saved struct {
 // gives up after two seconds then.
 //
 // The checkpoint is removed when the execution has succeeded. Otherwise it stays as long as the
-// execution's record: Redrive continues from it, and RedriveWith can start over.
+// execution's record: Redrive continues from it, and RedriveWith can start over. As long as the checkpoint stays, the
+// execution keeps its payload, whatever an edit gives its job or schedule.
 //
 // An execution has either a checkpoint or steps (Step).
 func Checkpoint(ctx context.Context, data []byte) error {
@@ -293,7 +296,7 @@ func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) 
 		if c.node.agent.IsRemoved(c.attempt) {
 			return fmt.Errorf("%w: execution %s was removed", ErrFenced, c.attempt.ID)
 		}
-		err := c.node.commitCheckpoint(ctx, body)
+		err := c.node.commitCheckpoint(ctx, body, &c.shared)
 		if err == nil || errors.Is(err, ErrFenced) {
 			return err
 		}
@@ -359,8 +362,8 @@ type Success struct {
 //
 // Continue from Start, not from the end: otherwise you lose what arrived while the previous execution
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
-// a job that runs on every node, the successes on the same node count. In a group that has a schedule, it is the
-// group's newest success.
+// a job that runs on every node, the successes on the same node count. In a job whose groups have or had
+// schedules, each group gets its own newest success or none. Retention keeps that only while the group has a schedule.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {
@@ -373,26 +376,53 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 	return out, out.ID != ""
 }
 
-// previousSuccess searches the job's ledger backwards for a success, from the key attempt.Previous on.
+// previousSuccess returns the success that the assignment leads to, unless that belongs to another customer.
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
+	job, exec, _ := store.SplitID(c.attempt.ID)
+	var isByGroup bool
+	err = c.node.commits.View(func(r *store.Reader) error {
+		st, err := r.Schedule(job)
+		isByGroup = store.HasGroupSeries(st)
+		return err
+	})
+	switch {
+	case err != nil:
+		return out, err
+	case !isByGroup || c.attempt.Group == "":
+		return c.searchSuccess(ctx, func(x *store.Execution) bool { return !isByGroup || x.Group == "" })
+	}
+	row, err := ledger.SuccessOfGroup(context.WithoutCancel(ctx), c.node.source(), job, exec)
+	if row.Record != nil {
+		out = successFrom(job, row.Exec, row.Record)
+	}
+	return out, err
+}
+
+// source lets a handler read lists, also while Close waits for it.
+func (n *handlerNode) source() ledger.Source {
+	return ledger.Source{CheckOpen: context.Context.Err, View: n.commits.View, Now: n.commits.Now}
+}
+
+// searchSuccess searches the job's ledger backwards for a success that counts, from the key attempt.Previous on.
+func (c *handlerCall) searchSuccess(ctx context.Context, counts func(*store.Execution) bool) (out Success, err error) {
 	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
 	if c.attempt.Previous == "" {         // below feature level 4, assignments do not have it
 		_ = c.node.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level4, Field: "PreviousSuccess"}) // so that later ones do
 		before = store.KeyFloor(c.attempt.Due.UnixNano())                                                    // search all that were due earlier
 	}
 	for {
-		if out, before, err = c.searchPageForSuccess(before); err != nil || out.ID != "" {
+		if out, before, err = c.searchPageForSuccess(before, counts); err != nil || out.ID != "" {
 			return out, err
 		}
 		if before == "" {
-			return c.standInSuccess()
+			return c.standInSuccess(counts)
 		}
 	}
 }
 
 // standInSuccess returns the job's newest success if a search has found none because of retention. The
 // state machine does that itself, unless it has left the search to this node.
-func (c *handlerCall) standInSuccess() (out Success, err error) {
+func (c *handlerCall) standInSuccess(counts func(*store.Execution) bool) (out Success, err error) {
 	if c.attempt.Previous == "" || c.attempt.Previous == raftfsm.NoPreviousSuccess {
 		return out, nil
 	}
@@ -405,7 +435,7 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 			return err
 		}
 		x, err := r.Execution(job, key)
-		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed {
+		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed && counts(x) {
 			out = successFrom(job, key, x)
 		}
 		return err
@@ -415,7 +445,7 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 
 // searchPageForSuccess looks for the job's newest success among the records before a key. It reads one
 // page, so that the view is not open for long. nextBefore is where to continue, "" if the search is over.
-func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBefore string, err error) {
+func (c *handlerCall) searchPageForSuccess(before string, counts func(*store.Execution) bool) (found Success, nextBefore string, err error) {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
 	err = c.node.commits.View(func(r *store.Reader) error {
@@ -425,7 +455,7 @@ func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBe
 			switch {
 			case read == ledger.PageSize:
 				nextBefore = lastKey
-			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node):
+			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node) && counts(x):
 				if !x.OutputShed { // or it counts as removed: a handler must not continue from an empty cursor
 					found = successFrom(job, key, x)
 				}
@@ -471,10 +501,19 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 
 // commitCheckpoint tries once to commit a checkpoint. It does without beginCall, because a handler may save
 // one while Close waits for it.
-func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
+func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint, shared *agent.SharedPayload) error {
 	c := n.commits.Call("")
 	c.Source = raftfsm.FromHandler
-	_, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
+	cmds := []*raftfsm.Command{{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}}
+	keep := shared.Command(n.commits.Node().Level())
+	if keep != nil {
+		cmds = []*raftfsm.Command{keep, cmds[0]}
+	}
+	need := commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}
+	err := c.CommitEach(ctx, commit.FixedAll(need, cmds, func(_ int, o commit.Outcome) error { return o.Err }))
+	if keep != nil && err == nil {
+		shared.NoteKept()
+	}
 	return err
 }
 

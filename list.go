@@ -225,8 +225,11 @@ type Query struct {
 	Error string
 	// Origin selects records with this origin. Default: all.
 	Origin Origin
-	// From and To limit the due time; both are inclusive. A record for a range of due times
-	// counts with its first one.
+	// NeverRan selects the due times, and the runs after other jobs (Job.Follow), that were skipped, missed or dropped. It
+	// selects no triggers. RedriveAll runs such due times only with it.
+	NeverRan bool
+	// From and To limit the due time; both are inclusive. A record for a range of due times counts with its first one.
+	// With NeverRan, it counts if it reaches into the period, and RedriveAll runs only its due times there.
 	From, To time.Time
 	// EndedFrom and EndedTo limit Execution.EndedAt; both are inclusive. With either, unfinished executions
 	// are left out. Use them to ask what has failed recently: a trigger is due when it is made, which may be
@@ -278,7 +281,7 @@ func (s *Scheduler) callingToken(ctx context.Context) uint64 {
 
 // ledger checks a query, and converts it for the ledger.
 func (q Query) ledger() (out ledger.Query, err error) {
-	out = ledger.Query{Job: q.Job, Kind: q.Kind, Group: q.Group, Key: q.Key, After: q.After, Limit: q.Limit}
+	out = ledger.Query{Job: q.Job, Kind: q.Kind, Group: q.Group, Key: q.Key, NeverRan: q.NeverRan, After: q.After, Limit: q.Limit}
 	if q.Job != "" {
 		if err := checkID("Query.Job", q.Job); err != nil {
 			return out, err

@@ -242,6 +242,7 @@ func (s *Scheduler) putCommand(ctx context.Context, c *commit.Call, job *Job, de
 		return nil, nil
 	}
 	put.NextDue = due.Next
+	put.ReturnsFrom = due.ReturnsFrom
 	if s.node.Level() >= raftfsm.Level6 {
 		put.MovedDue = due.MovedDue
 	}
@@ -273,7 +274,11 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 	// A job may have removed itself after MaxRuns runs. Putting it again starts it over. But programs call
 	// Declare at every start, so a declared job (one with an owner) starts over only if it has a Version.
 	startOver := ownerOf(def) == "" || job.Version != 0
-	due, err := s.dueTimes.AfterPut(job.ID, def, old, startOver, now)
+	after := s.dueTimes.AfterPut
+	if s.isOfCode(def) && s.node.Level() >= raftfsm.Level8 {
+		after = s.dueTimes.AfterReturn
+	}
+	due, err := after(job.ID, def, old, startOver, now)
 	if errors.Is(err, planner.ErrPassed) {
 		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))
 	}

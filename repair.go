@@ -14,6 +14,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/makeup"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -60,25 +61,33 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 // executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace), dismissed
 // executions, and those that Redrive refuses, for example because their job is deleted.
 //
-// Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in
-// batches, while other calls and jobs go on. It refuses a Query without any filter.
+// With Query.NeverRan, it runs due times that were skipped, missed or dropped, and counts each, also toward Query.Limit. It
+// leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun, or by a PauseGroup
+// without an actor (WithActor). It never runs anything of a schedule that Unschedule has removed.
+//
+// For failures, set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll
+// works in batches, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
 		return 0, err
 	}
 	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool)) // somebody may have done their work by hand
+	c.Scope.Narrowing.Wanted = true
 	unsuccessful := func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
 	found, err := s.selectExecutions(ctx, c, q, unsuccessful, func(x *store.Execution) bool {
-		return raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x)
+		return q.NeverRan || (raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x))
 	})
 	if err != nil {
 		return 0, err
 	}
 	slices.Reverse(found)
 	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_REDRIVEN)
+	if q.NeverRan {
+		return s.makeUpAll(ctx, c, q, found)
+	}
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
@@ -90,6 +99,18 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 		})
 	}
 	return n, err
+}
+
+// makeUpAll runs the due times of some records that never ran, and returns how many.
+func (s *Scheduler) makeUpAll(ctx context.Context, c *commit.Call, q Query, found []selectedExecution) (int, error) {
+	repair := makeup.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, InBulk: true, Due: period(q.From, q.To), Limit: q.Limit}
+	for _, x := range found {
+		if err := repair.Add(ctx, x.job, x.exec, x.isMany); err != nil {
+			return repair.Count, err
+		}
+	}
+	err := repair.Flush(ctx)
+	return repair.Count, err
 }
 
 // RetryNow starts the next attempts of executions without their delay. It applies to the executions that the query
@@ -123,7 +144,8 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 //
 // A dismissed execution keeps its status, and RedriveAll skips it; Redrive runs it. It does not count as an unrepaired
 // failure and causes no finding, unless it fails again. Dismissing a job's last failure sets JobState.Failures to 0. If
-// retention has removed that execution, select by Query.Job alone.
+// retention has removed that execution, select by Query.Job alone. With Query.NeverRan, it dismisses a range only if all
+// its due times are between From and To.
 //
 // DismissAll does not change what runs: a pause after a failure stays, and Job.PauseAfterFailures goes on counting. It
 // works in batches, while other calls and jobs go on. It refuses a Query without any filter.
@@ -137,11 +159,14 @@ func (s *Scheduler) DismissAll(ctx context.Context, q Query) (int, error) {
 		return 0, err
 	}
 	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool))
+	due := period(q.From, q.To)
 	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool {
 			return one == store.Status_STATUS_SUCCEEDED || one == store.Status_STATUS_CANCELED || one == store.Status_STATUS_TERMINATED
 		})}
-	}, nil)
+	}, func(x *store.Execution) bool {
+		return !q.NeverRan || (due.Has(x.Due) && due.Has(max(x.Due, x.RangeTo)))
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -193,6 +218,7 @@ type selectedExecution struct {
 	attempts    int32 // how many it had when it was selected
 	endedAt     int64 // when it had ended then
 	isUnstarted bool
+	isMany      bool // see makeup.StandsForMany
 	hasEnded    bool // by a cancellation; changeExecutions sets it
 }
 
@@ -234,7 +260,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		}
 		x := row.Record
 		isUnstarted := x.Attempts == 0 || (x.Attempts == 1 && x.Standby > 0)
-		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, endedAt: x.EndedAt, isUnstarted: isUnstarted})
+		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, endedAt: x.EndedAt, isUnstarted: isUnstarted, isMany: makeup.StandsForMany(x)})
 		if len(found) == q.Limit {
 			break
 		}

@@ -255,7 +255,7 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		if runnable, err := s.someNodeMayRun(r, job.Job.Definition); runnable || err != nil {
 			return err
 		}
-		hasWork, err := hasWorkToKeep(r, id, job.StoredJob)
+		hasWork, err := hasWorkToKeep(r, id, job.StoredJob, s.isOfCode(job.Job.Definition))
 		job.removable = !hasWork
 		if hasWork {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
@@ -276,8 +276,9 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 }
 
 // hasWorkToKeep reports whether a retired job has executions that must wait for a node with their handler: those
-// that were triggered for a set time, are queued, have a group, or sleep or have just woken up.
-func hasWorkToKeep(r *store.Reader, id string, job planner.StoredJob) (found bool, err error) {
+// that were triggered for a set time, are queued, have a group, or sleep or have just woken up. A job of the code may only be
+// rolled back, so it also keeps all work that no later run would do.
+func hasWorkToKeep(r *store.Reader, id string, job planner.StoredJob, isOfCode bool) (found bool, err error) {
 	state := job.State
 	if state.WaitingTriggers > 0 || state.Queued > 0 || state.ActiveGrouped > 0 {
 		return true, nil
@@ -289,9 +290,15 @@ func hasWorkToKeep(r *store.Reader, id string, job planner.StoredJob) (found boo
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)
 		found = x != nil && (x.TriggerTime != 0 || store.WokenFrom(x) != 0 || isItemOfQueue(job.Job.Definition, x))
+		found = found || (isOfCode && isIrreplaceable(x))
 		return !found, err
 	})
 	return found, err
+}
+
+// isIrreplaceable reports whether no other execution of its job does the work of x, which may be nil.
+func isIrreplaceable(x *store.Execution) bool {
+	return x.GetHasPayload() || x.GetKey() != "" || x.GetObligation() == store.Obligation_OBLIGATION_OWED
 }
 
 // isItemOfQueue reports whether an execution has its own payload, and OverlapQueue is the policy that applies to it.
@@ -329,7 +336,7 @@ func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob
 	}
 	if err == nil && store.Unfinished(job.State) > 0 {
 		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler,
-			"advice", "to run them, register the handler with Handle, and redrive them before you declare the job again")
+			"advice", "to run them, bring the job back with Func or Define, or register its handler with Handle, and redrive them")
 	}
 	return err == nil, err
 }

@@ -34,7 +34,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	def := as.Record.Definition
 	hasParentsAsBody := at.Webhook != nil && at.Parents > 0 && len(def.Payload) == 0
 	source := payloadSource{
-		agent: a, attempt: at, isOwn: as.Execution.HasPayload,
+		agent: a, attempt: at, isOwn: as.Execution.HasPayload || as.Execution.PayloadKept,
 		loadsMore: hasParentsAsBody || (at.HasCheckpoint && at.Webhook == nil),
 	}
 	size := len(def.Payload)
@@ -61,7 +61,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 		kind = allowance.Kind{Host: as.Record.Kind}
 	}
 	rate := allowance.Rate{Key: def.ConcurrencyKey, Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
-	allowance.Attach(at, &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load})
+	allowance.Attach(at, &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load, IsOwn: source.isOwn})
 	if hasParentsAsBody {
 		at.LoadPayload = source.loadParents
 	}

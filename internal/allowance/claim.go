@@ -13,6 +13,8 @@ type Claim struct {
 	Size int
 	// Load returns the payload, once the claim is granted. After an error, the attempt must not start.
 	Load func() ([]byte, error)
+	// IsOwn says that the execution has the payload, and not its job or schedule.
+	IsOwn bool
 
 	// Pool.mu guards the rest.
 	state    claimState

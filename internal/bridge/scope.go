@@ -70,6 +70,11 @@ type Narrowing struct {
 	// Phase selects only unfinished executions in that phase. With PhaseDue, Query.To also leaves out those whose time
 	// has come later, so that a reminder does not join a backlog between a dry run and its call.
 	Phase Phase
+	// Wanted leaves out what RedriveAll leaves out for a reason in the state: due times that were left out on purpose or
+	// are made up for, and the runs of a schedule that was removed.
+	Wanted bool
+	// Owed selects only work that never ran, and that no later run makes up for.
+	Owed bool
 }
 
 // KeepsUnrepaired reports whether every unrepaired failure meets the conditions.

@@ -72,6 +72,17 @@ type Changes struct {
 	Done func(i int, o Outcome) error
 }
 
+// FixedAll returns the changes for commands that do not depend on the state. Up to BatchSize of them keep their order.
+func FixedAll(needs Need, cmds []*raftfsm.Command, done func(i int, o Outcome) error) Changes {
+	return Changes{
+		Count:   len(cmds),
+		Needs:   func(int) Need { return needs },
+		Job:     func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return cmds[i], nil },
+		Done:    done,
+	}
+}
+
 // Commit makes one change. A refusal is an error, too.
 func (c *Call) Commit(ctx context.Context, one Change) (out Outcome, err error) {
 	err = c.CommitEach(ctx, Changes{
@@ -189,7 +200,7 @@ func needsID(cmd *raftfsm.Command, count int) bool {
 	if cmd.GetScheduleGroup() != nil {
 		return count == 1
 	}
-	return cmd.GetCheckpoint() == nil && cmd.GetAcquire() == nil
+	return cmd.GetCheckpoint() == nil && cmd.GetKeepPayload() == nil && cmd.GetAcquire() == nil
 }
 
 // rebuildCommand is buildCommand with the job as it is now.

@@ -1,9 +1,7 @@
 package findings
 
 import (
-	"cmp"
 	"slices"
-	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -19,16 +17,12 @@ func (x *execution) isSettled() bool {
 
 // checkEnded counts an execution that has failed or was dropped.
 func (l *look) checkEnded(x *execution) {
-	j := x.job
 	switch {
 	case x.isSettled():
 	case x.hasFailed() && x.Reason != store.Reason_REASON_RESTORE:
 		l.checkFailure(x)
-	case l.hasLasted(x.EndedAt, recentFor):
-	case x.Reason == store.Reason_REASON_RESTORE && !l.isBackfilled(x):
-		l.count(&j.leftOut, x, x.EndedAt)
-	case l.isDropped(x) && !l.isBackfilled(x):
-		l.count(&j.dropped, x, x.EndedAt)
+	default:
+		l.checkLeftOut(x)
 	}
 }
 
@@ -173,87 +167,6 @@ func (l *look) when(t tally) string {
 	return ", the last " + ago(l.age(t.last))
 }
 
-// whyDropped has the reasons for which work is lost without a request.
-var whyDropped = map[store.Reason]string{
-	store.Reason_REASON_OVERLAP:      "because it was busy",
-	store.Reason_REASON_BUFFER:       "beyond Job.BufferMax",
-	store.Reason_REASON_DEADLINE:     "after Job.StartDeadline",
-	store.Reason_REASON_WINDOW:       "beyond Job.CatchUpWindow",
-	store.Reason_REASON_CATCH_UP_MAX: "beyond Job.CatchUpMax",
-	store.Reason_REASON_CATCH_UP:     "after an outage",
-	store.Reason_REASON_NODE:         "for lack of a node",
-	store.Reason_REASON_DEPTH:        "because too many jobs follow each other",
-}
-
-// isDropped reports whether an execution has never run, although its program probably counts on it.
-func (l *look) isDropped(x *execution) bool {
-	j := x.job
-	lateness := time.Duration(x.CreatedAt - x.Due)
-	switch {
-	case !slices.Contains(neverRanStatuses, x.Status):
-		return false
-	case x.Reason == store.Reason_REASON_OVERLAP && x.Origin == store.Origin_ORIGIN_TRIGGER:
-		wasChosen := x.HasOverlap || j.def.HasTriggerOverlap
-		return x.HasPayload && !wasChosen
-	case x.Reason == store.Reason_REASON_OVERLAP:
-		return x.Origin == store.Origin_ORIGIN_SCHEDULE && j.needsEachRun() && lateness > lagMax
-	case x.Reason == store.Reason_REASON_CATCH_UP:
-		// The policy asks for this, and each restart of a frequent job has such a record.
-		hasNoSubstitute := j.def.Misfire == store.Misfire_MISFIRE_SKIP && j.state.LastEnd <= x.EndedAt && l.hasLasted(x.EndedAt, longWait)
-		return (hasNoSubstitute || lateness >= longOutage) && !l.hasLasted(x.EndedAt, freshFor)
-	}
-	return whyDropped[x.Reason] != ""
-}
-
-// isBackfilled reports whether a later backfill covers the due times of a record.
-func (l *look) isBackfilled(x *execution) bool {
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE || x.Group != "" {
-		return false
-	}
-	backfills, err := l.r.Backfills(x.job.id)
-	l.noteRead(err)
-	return slices.ContainsFunc(backfills, func(b *store.BackfillCount) bool {
-		return !b.Closed && b.At >= x.EndedAt && b.First <= x.Due && b.Last >= cmp.Or(x.RangeTo, x.Due)
-	})
-}
-
-var statusFlags = map[store.Status]string{
-	store.Status_STATUS_SKIPPED: " --status skipped", store.Status_STATUS_MISSED: " --status missed", store.Status_STATUS_DROPPED: " --status dropped",
-}
-
-func (l *look) checkDropped(j *job) {
-	if t := j.leftOut; t.count > 0 {
-		l.add(&Finding{
-			Code: RestoreLeftOut, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), shared: "restore",
-			Text:   sentence("a restore has left out %s of job %s", l.amount(t, "execution"), j.id),
-			Repair: "redrive, backfill or dismiss what this lists: chronos runs --status missed --status lost",
-		})
-	}
-	t := j.dropped
-	if t.count == 0 {
-		return
-	}
-	noun := "due time"
-	repair := "make up for it with Scheduler.Backfill or Trigger"
-	if t.isItem {
-		noun = "item"
-		repair = "chronos redrive " + j.id + " --all" + statusFlags[t.status]
-	}
-	if t.isItem && t.reason == store.Reason_REASON_OVERLAP {
-		repair = "set Job.Parallel, then: " + repair
-	}
-	f := &Finding{
-		Code: Dropped, Severity: criticalIf(t.isItem && !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first),
-		Text:   sentence("job %s has left out %s %s", j.id, l.amount(t, noun), whyDropped[t.reason]),
-		Repair: repair + orDismiss(t.subject, statusFlags[t.status]),
-	}
-	if t.reason == store.Reason_REASON_CATCH_UP {
-		f.shared = "outage"
-		f.Repair = repair + "; or accept it: chronos dismiss --all --status missed"
-	}
-	l.add(f)
-}
-
 // The next three functions clear an entry of the query index without a read of its record.
 
 func (l *look) isJudgedByLastRun(p store.Position) bool {
@@ -263,7 +176,7 @@ func (l *look) isJudgedByLastRun(p store.Position) bool {
 
 func (l *look) isHarmlessSkip(p store.Position) bool {
 	j := l.job(p.Job())
-	return j == nil || (isOfSchedule(p) && !j.needsEachRun())
+	return j == nil || (isOfSchedule(p) && !store.Owes(j.def, j.def.Schedule, j.def.FixedDelay))
 }
 
 func (l *look) isNoLastRun(p store.Position) bool {

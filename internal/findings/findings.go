@@ -32,6 +32,7 @@ type Finding struct {
 	others       int    // further executions of the subject that have the same trouble
 	ofWholeJob   bool   // it can explain the findings of all groups of its job
 	isRetried    bool   // its execution is one of those that AttemptsFailing counts
+	isOwed       bool   // it is about owed work, which has a repair of its own
 	isWidespread bool   // it stands for many jobs or groups of its kind
 	pattern      string // of Error, as Query.ErrorGroup takes it
 	shared       string // names a cause that several jobs may have in common, such as a concurrency key
@@ -45,12 +46,13 @@ type Subject struct{ Node, Kind, Job, Group, Execution string }
 type identity struct {
 	code                           Code
 	node, kind, job, group, shared string
+	isOwed                         bool
 }
 
 func (f *Finding) identity() identity {
 	s := f.Subject
 	if s.Job != "" {
-		return identity{code: f.Code, job: s.Job, group: s.Group}
+		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed}
 	}
 	return identity{code: f.Code, node: s.Node, kind: s.Kind}
 }

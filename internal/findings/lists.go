@@ -1,7 +1,9 @@
 package findings
 
 import (
+	"fmt"
 	"math"
+	"strconv"
 	"strings"
 
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -23,7 +25,7 @@ func (l *look) lists() []list {
 	dayAgo := l.now - int64(recentFor)
 	recent := store.Period{From: dayAgo, To: math.MaxInt64}
 
-	lists := []list{l.pausedGroups(), l.ended("failures", failedStatuses, recent, l.isJudgedByLastRun)}
+	lists := []list{l.pausedGroups(), l.owedWork(), l.ended("failures", failedStatuses, recent, l.isJudgedByLastRun)}
 	for _, status := range neverRanStatuses { // apart, because harmless skips are common
 		lists = append(lists, l.ended(status.String(), []store.Status{status}, recent, func(p store.Position) bool {
 			return status == store.Status_STATUS_SKIPPED && l.isHarmlessSkip(p)
@@ -113,6 +115,39 @@ func (l *look) indexed(name string, cursors func() []*store.Cursor, isHarmless f
 	}
 	return list{name: name, each: each, check: func(key string) {
 		l.checkRecord(store.Position(key).Job(), store.Position(key).Exec())
+	}}
+}
+
+// owedWork lists the records that were owed when they ended. A key has the job, the time in the index and the execution.
+func (l *look) owedWork() list {
+	parse := func(key string) (job string, entry store.TriggerEntry) {
+		job, rest, _ := strings.Cut(key, "\x00")
+		at, exec, _ := strings.Cut(rest, "\x00")
+		entry.At, _ = strconv.ParseInt(at, 10, 64)
+		entry.Exec = exec
+		return job, entry
+	}
+	each := func(from string, visit visitor) error {
+		next, first := parse(from)
+		for goesOn := true; goesOn; {
+			job, err := l.r.NextJobWithOwedWork(next)
+			if job == "" {
+				return err
+			}
+			if job != next {
+				first = store.TriggerEntry{}
+			}
+			l.noteRead(l.r.EndedTriggersFrom(job, store.OwedWork, first, func(e store.TriggerEntry) (bool, error) {
+				goesOn = visit(fmt.Sprintf("%s\x00%d\x00%s", job, e.At, e.Exec), false)
+				return goesOn, nil
+			}))
+			next = job + "\x00"
+		}
+		return nil
+	}
+	return list{name: "owed work", each: each, check: func(key string) {
+		job, entry := parse(key)
+		l.checkRecord(job, entry.Exec)
 	}}
 }
 

@@ -23,6 +23,7 @@ type look struct {
 	jobs    map[string]*job
 	checked map[string]bool // IDs of executions, which several lists may lead to
 
+	obligations   ledger.Obligations
 	hasBacklog    bool
 	found         []*Finding
 	byIdentity    map[identity]*Finding
@@ -127,9 +128,9 @@ type job struct {
 	contendersWaiting int            // executions that have waited long for a slot
 	waits             bool           // due work has waited long for capacity
 
-	longRunning, retrying, failed, dropped, leftOut tally
-	failedSinceSuccess                              int // attempts of the executions in retrying
-	lastFailedRun                                   *Finding
+	longRunning, retrying, failed, dropped, owed, leftOut tally
+	failedSinceSuccess                                    int // attempts of the executions in retrying
+	lastFailedRun                                         *Finding
 }
 
 // job reads a job. It returns nil for a job that somebody has deleted.
@@ -245,6 +246,12 @@ type tally struct {
 	reason  store.Reason
 	status  store.Status
 	isItem  bool
+	noun    string // for one such execution that never ran
+}
+
+var nounOf = map[store.Origin]string{
+	store.Origin_ORIGIN_SCHEDULE: "due time", store.Origin_ORIGIN_BACKFILL: "due time",
+	store.Origin_ORIGIN_TRIGGER: "item", store.Origin_ORIGIN_FOLLOW: "result",
 }
 
 // count adds an execution that has got into its trouble at a time.
@@ -253,7 +260,11 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.first = at
 		l.noteLead(x.job.id, "")
 	}
-	t.count += int(max(x.RangeCount, 1))
+	n := max(x.RangeCount, 1)
+	if store.NeverRan(x.Execution) {
+		n = max(n, x.ParentCount)
+	}
+	t.count += int(n)
 	t.first = min(t.first, at)
 	if at > t.last {
 		t.last = at
@@ -263,6 +274,7 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.pattern = ledger.PatternOf(x.Execution)
 		t.reason = x.Reason
 		t.status = x.Status
+		t.noun = nounOf[x.Origin]
 		t.isItem = x.Origin == store.Origin_ORIGIN_TRIGGER
 	}
 }
@@ -294,4 +306,5 @@ func (l *look) checkTallies(j *job) {
 	l.checkOutage(j)
 	l.checkFailed(j)
 	l.checkDropped(j)
+	l.checkOwed(j)
 }

@@ -29,6 +29,11 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	if q.Narrowing != (bridge.Narrowing{Dismissed: q.Narrowing.Dismissed}) {
 		q.WithoutRecords = false
 	}
+	if q.NeverRan {
+		q.WithoutRecords = false
+		q.reaches = q.Due.From
+		q.Due.From = store.Always.From
+	}
 	if q.Kind != "" {
 		return ofKind(ctx, s, q)
 	}

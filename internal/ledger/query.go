@@ -20,6 +20,8 @@ type Query struct {
 	Ended      store.Period  // any period but store.Always leaves out unfinished executions
 	Statuses   *Statuses     // nil: any
 	Origin     *store.Origin // nil: any
+	// NeverRan selects only what store.NeverRan does. A range then matches Due if it reaches into that period.
+	NeverRan bool
 	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
 	Labels func([]*store.Label) bool
 	// After is the ID of the execution after which the list begins, AfterDue its due time. The list
@@ -41,7 +43,9 @@ type Query struct {
 	// the state still has it on standby.
 	Caller uint64
 
-	ofKind kindJobs // the jobs of Kind; Executions looks them up
+	ofKind      kindJobs // the jobs of Kind; Executions looks them up
+	reaches     int64    // with NeverRan, what Due.From was; Executions opens that bound
+	obligations Obligations
 }
 
 // Statuses is a set of statuses.
@@ -124,7 +128,7 @@ func (q *Query) SelectsWholeJob() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	return q.Group != "" || q.Key != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.selectsJobs()
+	return q.Group != "" || q.Key != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.NeverRan || q.selectsJobs()
 }
 
 func (q *Query) selectsByError() bool { return q.ErrorGroup != "" || q.Error != "" }
@@ -149,11 +153,33 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 	if !restMatches {
 		return false, nil
 	}
+	if selected, err := q.selectsLeftOut(r, job, exec, x); !selected {
+		return false, err
+	}
 	if keyMatches := q.Key == "" || x.Key == q.Key; keyMatches || x.Group == "" { // only grouped triggers are replaced
 		return keyMatches, nil
 	}
 	former, err := r.FormerKey(job, exec, q.Key)
 	return former != nil, err
+}
+
+// selectsLeftOut applies NeverRan, and the conditions of q.Narrowing that the record alone does not decide.
+func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execution) (bool, error) {
+	n := q.Narrowing
+	switch {
+	case q.NeverRan && (!store.NeverRan(x) || max(x.Due, x.RangeTo) < q.reaches):
+		return false, nil
+	case !n.Wanted && !n.Owed:
+		return true, nil
+	case store.NeverRan(x):
+		obligation, err := q.obligations.Of(r, job, exec, x)
+		isOptional := obligation == store.Obligation_OBLIGATION_OPTIONAL && !n.Owed && store.WhyNoMakeUp(x) == ""
+		return err == nil && (obligation == store.Obligation_OBLIGATION_OWED || isOptional), err
+	case store.IsGroupRun(x) && !n.Owed:
+		g, err := r.GroupSchedule(job, x.Group)
+		return !store.HasLeft(g, exec, x), err
+	}
+	return !n.Owed, nil
 }
 
 // selectsNarrowed reports whether an execution meets the conditions of q.Narrowing.

@@ -54,7 +54,7 @@ var limitingFields = map[store.Reason]string{
 // after downtime. It also counts the execution for the summary line about that outage.
 func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	x := c.Execution
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter {
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE || x.KeptForRedrive || c.At-x.Due <= lateAfter {
 		return
 	}
 	if l.cfg.Missed != nil && !l.cfg.Missed(store.SeriesID(c.Job, x.Group), c.Definition, x.Due) { // the planner logs overload

@@ -65,7 +65,7 @@ func (a *attendance) observeLeader(eff *raftfsm.Effects, now int64) {
 		if c.Execution == nil || c.Execution.Origin != store.Origin_ORIGIN_SCHEDULE {
 			continue
 		}
-		if c.Kind == raftfsm.ExecutionCreated && !c.Definition.GetRunOnFullDisk() {
+		if c.Kind == raftfsm.ExecutionCreated && !c.Execution.KeptForRedrive && !c.Definition.GetRunOnFullDisk() {
 			a.leaderFiredAt = now
 		}
 		busy = true

@@ -21,6 +21,9 @@ func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, 
 	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {
 		return sched, err
 	}
+	if start, ok := justStarted(sched, time.Unix(0, job.UpdatedAt)); ok && start == due { // it needs no former schedule to count
+		return sched, nil
+	}
 	former, err := formerSchedules(r, schedules, id, job, due)
 	if err != nil {
 		return nil, err
@@ -41,6 +44,9 @@ func formerSchedules(r *store.Reader, schedules *schedule.Cache, id string, job 
 	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
 	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {
 		v, err := readVersion(r, id, n)
+		if v.GetGeneration() == job.Generation && store.IsAbsence(v) { // its due times have gone on meanwhile
+			continue
+		}
 		if err != nil || !hasComparableSchedule(v, job) || isMove(schedules, id, v.Definition, successor.Definition) {
 			return former, err
 		}

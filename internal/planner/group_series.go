@@ -18,9 +18,9 @@ type GroupSeries struct {
 	Job, Group string
 	Record     *store.GroupSchedule // nil if the group has no schedule
 
-	policies    *store.Definition // of the job; nil if that does not exist
-	ofJob       *store.Schedule
-	groupPaused bool
+	policies *store.Definition // of the job; nil if that does not exist
+	ofJob    *store.Schedule
+	pause    *store.GroupPause // of the group; nil if it has none
 }
 
 // ReadGroupSeries reads the schedule of a group.
@@ -40,8 +40,7 @@ func (r *SeriesReader) Group(job, group string, now int64) (GroupSeries, error) 
 	if out.ofJob.PausedGroups == 0 {
 		return out, nil
 	}
-	pause, err := r.Reader.GroupPause(job, group)
-	out.groupPaused = pause != nil
+	out.pause, err = r.Reader.GroupPause(job, group)
 	return out, err
 }
 
@@ -52,7 +51,7 @@ func (s GroupSeries) ID() string { return store.SeriesID(s.Job, s.Group) }
 func (s GroupSeries) JobExists() bool { return s.policies != nil }
 
 // Paused reports whether the group or its job is paused.
-func (s GroupSeries) Paused() bool { return s.groupPaused || s.ofJob.GetPaused() }
+func (s GroupSeries) Paused() bool { return s.pause != nil || s.ofJob.GetPaused() }
 
 // Retired reports whether the job only waits for its removal.
 func (s GroupSeries) Retired() bool { return raftfsm.Retired(s.policies) }
@@ -79,7 +78,7 @@ func (s GroupSeries) pausedThrough(now int64) int64 {
 	switch {
 	case !s.Paused():
 		return min(now, s.Record.PausedThrough)
-	case !s.groupPaused && s.ofJob.PauseUntil != 0:
+	case s.pause == nil && s.ofJob.PauseUntil != 0:
 		return min(now, s.ofJob.PauseUntil-1)
 	}
 	return now
@@ -111,10 +110,35 @@ func (s GroupSeries) passOver(r *store.Reader, schedules *schedule.Cache, now in
 	if s.Record.Timing.FixedDelay > 0 && !s.isStopped() { // it counts from the end of the pause
 		fire.NextDue = nextAfter(sched, through.UnixNano()+1)
 	}
-	if span := s.unrecordedUpTo(due, stored, through); span != nil {
-		fire.Spans = []*raftfsm.Span{span}
-	}
+	fire.Spans = s.splitAtExcuses(due, stored, s.unrecordedUpTo(due, stored, through), through)
 	return fire, nil
+}
+
+// splitAtExcuses divides a range of skipped due times, which may be nil, where a pause that the program has asked for
+// begins or ends. Only the due times within such a pause are left out on purpose.
+func (s GroupSeries) splitAtExcuses(due *DueTimes, stored StoredJob, rest *raftfsm.Span, now time.Time) (spans []*raftfsm.Span) {
+	if rest == nil {
+		return nil
+	}
+	borders := []int64{s.Record.GetExcusedFrom(), s.Record.GetExcusedThrough() + 1}
+	if store.IsByProgram(s.pause) {
+		borders = append(borders, s.pause.At)
+	}
+	for _, border := range borders {
+		if border <= rest.From || border > rest.To || rest.Count < 2 {
+			continue
+		}
+		sched, err := due.scheduleOfMissed(s.ID(), stored, now)
+		if err != nil {
+			break
+		}
+		before := &raftfsm.Span{From: rest.From, Status: rest.Status, Reason: rest.Reason}
+		before.Count, before.To, _ = countDue(sched, rest.From, border-1, rest.Count-1)
+		rest.From = nextAfter(sched, before.To)
+		rest.Count -= before.Count
+		spans = append(spans, before)
+	}
+	return append(spans, rest)
 }
 
 // unrecordedUpTo returns the record for the passed due times of a series that is stopped or removed, nil if there is
@@ -178,9 +202,7 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 		due, err = times.AfterPut(s.ID(), def, old, startOver, now)
 	}
 	edit.NextDue = due.Next
-	if due.Missed != nil {
-		edit.Passed = append(edit.Passed, due.Missed)
-	}
+	edit.Passed = append(edit.Passed, s.splitAtExcuses(times, old, due.Missed, now)...)
 	return edit, err
 }
 
@@ -243,6 +265,5 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 	if s.ofJob.ActiveGrouped > unfinishedRunsMax {
 		p.passLength = min(p.passLength, shortPass)
 	}
-	t.outageEnd = max(t.outageEnd, min(s.ofJob.ReturnedAt, t.now))
-	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t)
+	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t.afterReturn(s.ofJob))
 }

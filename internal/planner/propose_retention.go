@@ -250,7 +250,9 @@ func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, byI
 	if err != nil || st == nil {
 		return nil, err
 	}
-	if job.Deleted && store.LeftToDelete(st) > 0 {
+	maxAge := effectiveLimit(job.Definition.GetKeepAge(), int64(j.cfg.Retention.Age))
+	mayReturn := store.OnlyKeepsPauses(st) && job.UpdatedAt >= retentionCutoff(job, maxAge, now)
+	if job.Deleted && store.LeftToDelete(st) > 0 && !mayReturn {
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}

@@ -29,6 +29,8 @@ type DueAfterPut struct {
 	MovedDue int64
 	// Ended means that the job does not exist, and has nothing left to do.
 	Ended bool
+	// ReturnsFrom is the version that has retired or removed the job, if it returns as the same. Otherwise it is 0.
+	ReturnsFrom uint64
 	// CommandID is the ID for the command of the Put. All nodes of a cluster may put the same new
 	// job at the same time, although its due time has passed. They use the same ID, so that the job
 	// is created, and runs, once. Nil: any ID will do.
@@ -66,18 +68,54 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return out, nil
 	}
 	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
+	if start, ok := justStarted(sched, now); ok && !sameSchedule && old.mayBeginAt(start) && d.Level() >= raftfsm.Level8 {
+		out.Next = start
+		if d.awaitsStart(job, old, now) { // the new start takes the place of the old one
+			out.Missed = nil
+		}
+		return out, nil
+	}
 	out.Next, err = d.firstDueAfterEdit(job, def, sched, sameSchedule, now)
 	return out, err
 }
 
+// justStarted returns the start of an interval (StartingAt), if that is its only due time so far, and recent. The time
+// "now" has always passed when it is stored.
+func justStarted(sched *schedule.Schedule, now time.Time) (start int64, ok bool) {
+	first, ok := sched.LastStart(now.Add(-latePutMax), now)
+	return first.UnixNano(), ok
+}
+
+// mayBeginAt reports whether an edit begins a series like a new one, because it has had no due time yet, or has ended.
+func (stored StoredJob) mayBeginAt(start int64) bool {
+	st := stored.State
+	hasEnded := stored.Due() == 0 && st.Active == 0
+	return (st.LastDue == 0 || hasEnded) && start > st.LastDue && !st.Paused
+}
+
+// awaitsStart reports whether a series is due at a start that has just passed.
+func (d *DueTimes) awaitsStart(job string, stored StoredJob, now time.Time) bool {
+	if stored.Due() == 0 {
+		return false
+	}
+	sched, err := d.Schedules.Get(stored.Job.Definition.Schedule, job)
+	if err != nil {
+		return false
+	}
+	start, ok := justStarted(sched, now)
+	return ok && start == stored.Due()
+}
+
 // firstDueAfterEdit returns the first due time of an edited job whose schedule applies from now on, 0 if
-// there is none. A new schedule that is never due is refused with ErrPassed, unless the job asks to be
-// removed at its end (RemoveAfter).
+// there is none. A new schedule that is never due is refused with ErrPassed, unless Until has ended it, or
+// the job asks to be removed at its end (RemoveAfter).
 func (d *DueTimes) firstDueAfterEdit(job string, def *store.Definition, sched *schedule.Schedule, sameSchedule bool, now time.Time) (due int64, err error) {
 	switch next, hasNext := sched.Next(now); {
 	case hasNext:
 		return next.UnixNano(), nil
 	case sameSchedule: // a job whose schedule has run out can still be edited
+		return 0, nil
+	case !def.RemoveAfter && sched.HasEnd():
 		return 0, nil
 	case !def.RemoveAfter:
 		return 0, ErrPassed
@@ -213,7 +251,7 @@ func (d *DueTimes) keepMissedInBothSchedules(job string, newSchedule *schedule.S
 
 // firstDueOfNewJob decides when a job is first due that does not exist yet. Normally that is the next due
 // time after now. But a deployment may be a little late: a job for 12:00 today that is put at 12:05 still
-// runs. That applies only to a date that the schedule names, or to its very last due time.
+// runs. That applies only to a date or a start that the schedule names, or to its very last due time.
 //
 // The result has Ended set if there is no need to create the job: it would be removed at once, or it was
 // removed after its last allowed run and startOver is false.
@@ -227,7 +265,8 @@ func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver
 	}
 	next, hasNext := sched.Next(now)
 	_, explicitDateJustPassed := sched.LastDate(now.Add(-latePutMax), now)
-	if mayRunLate := !hasNext || explicitDateJustPassed; mayRunLate {
+	_, startJustPassed := justStarted(sched, now)
+	if !hasNext || explicitDateJustPassed || startJustPassed {
 		if out.Next, out.CommandID, err = d.justMissedDue(job, sched, now); err != nil || out.Next != 0 {
 			return out, err
 		}
@@ -240,6 +279,7 @@ func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver
 		}
 	case def.RemoveAfter: // the job asks to be removed after its last due time
 		out.Ended = true
+	case isOfGroup(job) && sched.HasEnd(): // a list of subscriptions also has the canceled ones
 	default:
 		err = ErrPassed
 	}

@@ -65,7 +65,7 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
 func hasTooManyRecords(r *store.Reader, st *store.Schedule, maxAge int64, maxCount uint64) bool {
-	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups) // Rows counts all records; min prevents an underflow
+	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups+st.Owed) // Rows counts all records; min prevents an underflow
 	if st.EndedKeyedTriggers > 0 && raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0) {
 		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
 	}
@@ -216,6 +216,11 @@ func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt 
 func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
 	if st.EndedKeyedTriggers > 0 { // triggers with an idempotency key
 		if found, err := hasOldTriggerOfKind(r, id, store.KeyedTrigger, exempt, cutoff); found || err != nil {
+			return found, err
+		}
+	}
+	if st.Owed > 0 {
+		if found, err := hasOldTriggerOfKind(r, id, store.OwedWork, exempt, cutoff); found || err != nil {
 			return found, err
 		}
 	}

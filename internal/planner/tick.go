@@ -47,7 +47,7 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 		p.agenda.revisitAt(e, due)
 		return nil, nil
 	}
-	fire, err := p.fireBySchedule(r, e, job, st, t)
+	fire, err := p.fireBySchedule(r, e, job, st, t.afterReturn(st))
 	if err == nil && p.crowd.isSurplus(e, job.Definition, fire, now) {
 		p.agenda.planAgain(e, due)
 		return nil, nil

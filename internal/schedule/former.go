@@ -86,10 +86,21 @@ func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
 // (@at). It returns false if no such rule is due in that range, or if another due time follows
 // within the range.
 func (s *Schedule) LastDate(from, until time.Time) (time.Time, bool) {
+	return s.lastNamed(from, until, func(r *rule) bool { return r.spec.Kind == KindAt })
+}
+
+// LastStart is LastDate for the first due time of an interval that begins at its anchor (StartingAt).
+func (s *Schedule) LastStart(from, until time.Time) (time.Time, bool) {
+	return s.lastNamed(from, until, func(r *rule) bool {
+		return r.spec.Kind == KindEvery && r.spec.From.Equal(r.spec.Anchor) && !r.spec.From.Before(from)
+	})
+}
+
+func (s *Schedule) lastNamed(from, until time.Time, namesTime func(*rule) bool) (time.Time, bool) {
 	last := never
 	high := unixNano(until)
 	for i := range s.rules {
-		if r := &s.rules[i]; r.spec.Kind == KindAt {
+		if r := &s.rules[i]; namesTime(r) {
 			if at := r.next(unixNano(from) - 1); at <= high {
 				last = max(last, at)
 			}

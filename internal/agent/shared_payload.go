@@ -1,0 +1,51 @@
+package agent
+
+import (
+	"hash/maphash"
+	"sync/atomic"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A SharedPayload is the payload that an attempt has from its job or schedule, where an edit can change it. With its first
+// checkpoint, the execution gets a copy, so that all its steps work on the same payload.
+type SharedPayload struct {
+	attempt *dispatch.Attempt // nil if there is nothing to keep
+	sum     uint64
+	isKept  atomic.Bool
+}
+
+var payloadSeed = maphash.MakeSeed()
+
+// Watch notes the payload of an attempt whose handler has not begun.
+func (p *SharedPayload) Watch(at *dispatch.Attempt) {
+	claim := allowance.ClaimOf(at)
+	isOwn := claim != nil && claim.IsOwn
+	if !isOwn && (len(at.Payload) > 0 || at.Group != "") {
+		p.attempt = at
+		p.sum = maphash.Bytes(payloadSeed, at.Payload)
+	}
+}
+
+// Command returns the command that has to precede a checkpoint at a feature level, nil if none has to.
+func (p *SharedPayload) Command(level uint32) *raftfsm.Command {
+	if p.attempt == nil || p.isKept.Load() || level < raftfsm.Level8 {
+		return nil
+	}
+	payload := p.attempt.Payload
+	if maphash.Bytes(payloadSeed, payload) != p.sum { // a handler may write into a payload that its claim has loaded
+		var err error
+		if payload, err = allowance.ClaimOf(p.attempt).Load(); err != nil {
+			return nil
+		}
+	}
+	job, exec, _ := store.SplitID(p.attempt.ID)
+	body := &raftfsm.KeepPayload{Job: job, Execution: exec, Token: p.attempt.Token, Payload: payload}
+	return &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: body}}
+}
+
+// NoteKept notes that the command is committed.
+func (p *SharedPayload) NoteKept() { p.isKept.Store(true) }

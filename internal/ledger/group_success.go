@@ -1,0 +1,46 @@
+package ledger
+
+import (
+	"context"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// SuccessOfGroup returns the previous success of an unfinished execution within its group. The row has no record if there
+// is none.
+func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error) {
+	var x, named *store.Execution
+	err := s.View(func(r *store.Reader) (err error) {
+		if x, err = r.Execution(job, exec); x != nil {
+			named, err = r.Execution(job, x.PreviousSuccessUpTo)
+		}
+		return err
+	})
+	if x == nil || err != nil {
+		return Row{}, err
+	}
+	isOwn := func(old *store.Execution) bool {
+		return old.GetStatus() == store.Status_STATUS_SUCCEEDED && old.Generation == x.Generation && old.Group == x.Group && old.Target == x.Target
+	}
+	if isOwn(named) && !named.OutputShed {
+		return Row{Exec: x.PreviousSuccessUpTo, Record: named}, nil
+	}
+	// The group had no schedule when it last succeeded, or has none now.
+	succeeded := &Statuses{Final: []store.Status{store.Status_STATUS_SUCCEEDED}}
+	q := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
+	if len(x.History) > 0 { // all attempts get the same
+		q.Ended.To = x.History[0].Started
+	}
+	for row, err := range Executions(ctx, s, q) {
+		if err != nil || row.Record.OutputShed { // a handler must not continue from an empty cursor
+			return Row{}, err
+		}
+		if isOwn(row.Record) {
+			return row, nil
+		}
+	}
+	return Row{}, nil
+}
+
+// successesRead is how many successes of a group SuccessOfGroup reads. The first serves, unless it was on another node.
+const successesRead = 16

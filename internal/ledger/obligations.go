@@ -1,0 +1,104 @@
+package ledger
+
+import (
+	"math"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// Obligations says what is to be done about work that never ran. The findings and the bulk repairs both ask it, so they
+// agree. For consecutive records of one job, it reads the job once.
+type Obligations struct {
+	debtor store.Debtor
+	pauses []store.Period // of that job; nil until they are needed
+}
+
+// Of returns the obligation that a record has at present. Work that is not open any more is excused, and so is that of
+// a job while it is missing from its program.
+func (o *Obligations) Of(r *store.Reader, job, exec string, x *store.Execution) (store.Obligation, error) {
+	if err := o.readJob(r, job); err != nil || store.IsRetired(o.debtor.Definition) {
+		return store.Obligation_OBLIGATION_EXCUSED, err
+	}
+	if open, err := r.IsOpen(o.debtor, exec, x); err != nil || !open {
+		return store.Obligation_OBLIGATION_EXCUSED, err
+	}
+	if x.Obligation == store.Obligation_OBLIGATION_UNKNOWN {
+		return o.ofOlderRecord(r, x)
+	}
+	return x.Obligation, nil
+}
+
+func (o *Obligations) readJob(r *store.Reader, id string) error {
+	if o.debtor.Job == id {
+		return nil
+	}
+	job, err := r.Job(id)
+	if err != nil {
+		return err
+	}
+	st, err := r.Schedule(id)
+	if err != nil {
+		return err
+	}
+	o.pauses = nil
+	o.debtor, err = r.Debtor(id, job, st)
+	return err
+}
+
+// ofOlderRecord judges a record from below feature level 8 by the present state.
+func (o *Obligations) ofOlderRecord(r *store.Reader, x *store.Execution) (store.Obligation, error) {
+	def := o.debtor.Definition
+	timing := &store.Timing{Schedule: def.Schedule, FixedDelay: def.FixedDelay}
+	if x.Group != "" {
+		g, err := r.GroupSchedule(o.debtor.Job, x.Group)
+		if err != nil {
+			return store.Obligation_OBLIGATION_EXCUSED, err
+		}
+		timing = g.GetTiming()
+	}
+	onPurpose, err := o.mayBeOnPurpose(r, x)
+	switch {
+	case onPurpose || err != nil:
+		return store.Obligation_OBLIGATION_EXCUSED, err
+	case x.Origin == store.Origin_ORIGIN_SCHEDULE && store.Owes(def, timing.GetSchedule(), timing.GetFixedDelay()):
+		return store.Obligation_OBLIGATION_OWED, nil
+	}
+	return store.Obligation_OBLIGATION_OPTIONAL, nil
+}
+
+// mayBeOnPurpose reports whether the program may have asked to leave out the due times of an older record. That does not
+// say who has paused its group, so only a pause of the whole job rules it out.
+func (o *Obligations) mayBeOnPurpose(r *store.Reader, x *store.Execution) (bool, error) {
+	if x.Group == "" || x.Reason != store.Reason_REASON_PAUSED {
+		return x.Reason == store.Reason_REASON_REQUEST, nil
+	}
+	if pause, err := r.GroupPause(o.debtor.Job, x.Group); err != nil || store.IsByProgram(pause) {
+		return true, err
+	}
+	if o.pauses == nil {
+		if err := o.readPauses(r); err != nil {
+			return true, err
+		}
+	}
+	return !slices.ContainsFunc(o.pauses, func(p store.Period) bool { return p.Has(x.Due) && p.Has(x.RangeTo) }), nil
+}
+
+// readPauses finds the pauses of the job in the records of its changes.
+func (o *Obligations) readPauses(r *store.Reader) error {
+	o.pauses = []store.Period{}
+	if st := o.debtor.State; st.Paused {
+		o.pauses = append(o.pauses, store.Period{From: st.PausedAt, To: math.MaxInt64})
+	}
+	began := int64(math.MaxInt64)
+	return r.Changes(o.debtor.Job, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
+		switch c.Changed {
+		case store.Changed_CHANGED_PAUSED:
+			began = min(began, c.At)
+		case store.Changed_CHANGED_RESUMED:
+			o.pauses = append(o.pauses, store.Period{From: began, To: c.At})
+			began = math.MaxInt64
+		}
+		return true, nil
+	})
+}

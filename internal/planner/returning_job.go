@@ -1,0 +1,79 @@
+package planner
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// AfterReturn is AfterPut for a job of the program's code. If Chronos has retired or removed the job, it returns as the
+// same job, whose due times have passed as in an outage.
+func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
+	var from uint64
+	if old.Job == nil || store.IsRetired(old.Job.Definition) {
+		err := d.View(func(r *store.Reader) error {
+			rec, st, err := readAbsent(r, job)
+			if rec == nil {
+				return err
+			}
+			from = rec.Version
+			old, err = d.beforeRetirement(r, job, rec, st)
+			return err
+		})
+		if err != nil {
+			return DueAfterPut{}, err
+		}
+	}
+	due, err := d.AfterPut(job, def, old, startOver, now)
+	due.ReturnsFrom = from
+	return due, err
+}
+
+// readAbsent reads a job that is retired or has removed itself. For any other, it returns nil.
+func readAbsent(r *store.Reader, id string) (*store.Job, *store.Schedule, error) {
+	rec, err := r.Job(id)
+	if rec == nil {
+		return nil, nil, err
+	}
+	st, err := r.Schedule(id)
+	if st == nil || (!st.RemovedByItself && !store.IsRetired(rec.Definition)) {
+		return nil, nil, err
+	}
+	return rec, st, nil
+}
+
+// beforeRetirement returns an absent job as if its program had only stopped at the retirement. A job that has removed
+// itself at the end of its schedule has nothing to continue, and is returned as one that does not exist.
+func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, st *store.Schedule) (StoredJob, error) {
+	n := rec.Version
+	retiredAt := int64(0)
+	v, err := r.Version(id, n)
+	for v != nil && store.IsAbsence(v) {
+		if !v.Deleted {
+			retiredAt = v.At
+		}
+		n--
+		v, err = r.Version(id, n)
+	}
+	if v.GetGeneration() != rec.Generation || retiredAt == 0 {
+		return StoredJob{State: noSchedule}, err
+	}
+	st = proto.CloneOf(st)
+	st.Paused = st.Paused || st.WasPaused
+	if v.Definition.Schedule != "" && !maxRunsUsedUp(v.Definition, st) {
+		if sched, invalid := d.Schedules.Get(v.Definition.Schedule, id); invalid == nil {
+			st.NextDue = nextAfter(sched, retiredAt)
+			st.PausedDue = st.NextDue
+			st.Exhausted = st.NextDue == 0
+		}
+	}
+	return StoredJobOf(r, id, &store.Job{Generation: rec.Generation, Version: n, CreatedAt: rec.CreatedAt, UpdatedAt: v.At, Definition: v.Definition}, st)
+}
+
+// afterReturn lets the absence of a job from the program's code count as an outage.
+func (t present) afterReturn(ofJob *store.Schedule) present {
+	t.outageEnd = max(t.outageEnd, min(ofJob.ReturnedAt, t.now))
+	return t
+}

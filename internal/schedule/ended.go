@@ -1,0 +1,40 @@
+package schedule
+
+import (
+	"slices"
+	"time"
+)
+
+func (s Spec) hasEnd() bool { return !s.Until.IsZero() || s.LastDay != "" }
+
+// HasEnd reports whether a rule of the schedule has a last time or day (Until).
+func (s *Schedule) HasEnd() bool {
+	return slices.ContainsFunc(s.rules, func(r rule) bool { return r.spec.hasEnd() })
+}
+
+// AllowingEarlyEnd returns a schedule that compiles although Until ends rules before their first due time, as for a
+// subscription that is canceled during its trial. No release reads such a rule, so a date in 1970 takes its place.
+func (b Builder) AllowingEarlyEnd() Builder {
+	if b.err != nil || !slices.ContainsFunc(b.specs, Spec.hasEnd) || b.refusal() != nil {
+		return b
+	}
+	specs := slices.Clone(b.specs)
+	for i, spec := range specs {
+		endless := spec
+		endless.Until = time.Time{}
+		endless.LastDay = ""
+		ended := Spec{Kind: KindAt, Anchor: time.Unix(1, 0), Zone: spec.Zone, Until: spec.Until, LastDay: spec.LastDay}
+		if !compiles(spec) && compiles(endless) && compiles(ended) {
+			specs[i] = ended
+		}
+	}
+	if slices.Equal(specs, b.specs) {
+		return b
+	}
+	return NewBuilder(nil, specs...)
+}
+
+func compiles(spec Spec) bool {
+	_, err := Compile(For("any", []Spec{spec})...) // H needs a name
+	return err == nil
+}
