@@ -17,7 +17,7 @@ import (
 func (a *auditor) companion(prefix, rest string) error {
 	job, exec, _ := strings.Cut(rest, "\x00")
 	x, err := a.r.Execution(job, exec)
-	if err == nil && (x == nil || !x.HasLogs && prefix == "logs" || !x.HasPayload && prefix == "payloads" || !x.HasCheckpoint && prefix == "checkpoints") {
+	if err == nil && (x == nil || !x.HasLogs && prefix == "logs" || !x.HasPayload && !x.PayloadKept && prefix == "payloads" || !x.HasCheckpoint && prefix == "checkpoints") {
 		err = fmt.Errorf("%s/%s:%s is left of an execution that does not have it", prefix, job, exec)
 	}
 	return err
@@ -27,7 +27,7 @@ func (a *auditor) companion(prefix, rest string) error {
 func (a *auditor) companions(job, exec string, x *store.Execution) error {
 	payload, checkpoint := a.attached["payloads/"+job+"\x00"+exec], a.attached["checkpoints/"+job+"\x00"+exec]
 	old := x.Status != store.Status_STATUS_PENDING && a.level < command.Level4
-	if x.HasPayload != payload && !old || x.HasCheckpoint != checkpoint {
+	if (x.HasPayload || x.PayloadKept) != payload && !old || x.HasCheckpoint != checkpoint {
 		return fmt.Errorf("%s: payload %v, checkpoint %v, and the records: %v, %v", exec, x.HasPayload, x.HasCheckpoint, payload, checkpoint)
 	}
 	return nil

@@ -97,14 +97,25 @@ func (a *auditor) groupSchedules(job string, st *store.Schedule) error {
 		return err
 	}
 	// Records add to balance what they call for, and take away what they are.
-	balance := map[string]int{"schedules": int(st.GroupSchedules), "kept outside the index": int(st.KeptForGroups)}
+	balance := map[string]int{"schedules": int(st.GroupSchedules), "kept outside the index": int(st.KeptForGroups), "starved": int(st.StarvedGroups)}
 	lastDue := map[uint64]int64{} // by generation
 	for _, group := range groups {
 		g, err := a.r.GroupSchedule(job, group)
 		if err != nil {
 			return err
 		}
-		isLeftOver := g.Removed && (g.State.Active == 0 || g.State.NextDue != never || len(keptBy(g)) > 0)
+		servesRedrive := false
+		err = a.r.Executions(job, "", func(_ string, x *store.Execution) (bool, error) {
+			servesRedrive = x.Group == group && x.UnsuccessfulPosition != 0
+			return g.Removed && !servesRedrive, nil
+		})
+		if err != nil {
+			return err
+		}
+		if g.WaitedInVain > 0 {
+			balance["starved"]--
+		}
+		isLeftOver := g.Removed && ((g.State.Active == 0 && !servesRedrive) || g.State.NextDue != never || len(keptBy(g)) > 0)
 		isStuck := !g.Removed && g.State.NextDue == never && g.State.Active == 0 && !g.State.Exhausted
 		if isLeftOver || isStuck {
 			return fmt.Errorf("the schedule of %s is {%v}", group, g)
