@@ -1,0 +1,83 @@
+package billing
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+func TestPreviousSuccessIsNeverAnothers(t *testing.T) {
+	var cursor string
+	sync := func(ctx context.Context, x chronos.Execution) error {
+		last, _ := chronos.PreviousSuccess(ctx)
+		cursor = string(last.Output)
+		chronos.SetOutput(ctx, []byte("of "+x.Group))
+		return nil
+	}
+	inShop(t, chronos.Job{}, sync, func(s shop) {
+		wantCursor := func(group, want string) {
+			s.T.Helper()
+			s.MustTrigger("job", chronos.TriggerRequest{Group: group})
+			pass(time.Second)
+			if cursor != want {
+				s.T.Errorf("%q got the cursor %q, want %q", group, cursor, want)
+			}
+		}
+		s.of("ada").schedule(hourly, "")
+		wantCursor("ada", "")
+		wantCursor("bob", "")
+		wantCursor("", "")
+		wantCursor("ada", "of ada")
+		s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+		wantCursor("bob", "of bob")
+		wantCursor("ada", "of ada")
+		wantCursor("", "of ")
+	})
+}
+
+func TestOneCustomerDoesNotPauseTheJob(t *testing.T) {
+	inShop(t, chronos.Job{PauseAfterFailures: 3}, rig.Fail, func(s shop) {
+		for i := range 3 {
+			s.of(customer(i)).schedule(hourly, "")
+			pass(5*time.Hour + time.Minute)
+			if paused := s.MustGet("job").State.Paused; paused != (i == 2) {
+				s.T.Fatalf("with %d failing customers, paused is %t", i+1, paused)
+			}
+		}
+		s.Must(s.Resume(s.Ctx, "job"))
+		pass(time.Hour)
+		if !s.MustGet("job").State.Paused {
+			s.T.Error("after a resume, the same customers do not count")
+		}
+	})
+}
+
+func TestCustomersTakeTurns(t *testing.T) {
+	for name, job := range map[string]chronos.Job{
+		"three waves": {Parallel: 4, StartDeadline: 45 * time.Second},
+		"one wave":    {Parallel: 4, StartDeadline: 5 * time.Second},
+		"a key":       {Concurrency: chronos.Concurrency{Key: "api", Limit: 4}, StartDeadline: 30 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inShop(t, job, rig.Busy(19*time.Second), func(s shop) {
+				runs := map[string]int{}
+				for i := range 20 {
+					runs[customer(i)] = 0
+					s.of(customer(i)).schedule(chronos.Every(time.Minute), "")
+				}
+				pass(30 * time.Minute)
+				for _, x := range s.Calls() {
+					runs[x.Group]++
+				}
+				if counts := slices.Sorted(maps.Values(runs)); 3*counts[0] < 2*counts[19] || counts[0] == 0 {
+					s.T.Errorf("the customers have run %v times", counts)
+				}
+			})
+		})
+	}
+}
