@@ -27,6 +27,8 @@ func TestEachFieldOfAQueryIsInItsDescription(t *testing.T) {
 			*value = labels
 		case *[]Status:
 			*value = []Status{StatusFailed}
+		case *bool:
+			*value = true
 		case *int:
 			*value = 1
 		default:

@@ -512,7 +512,7 @@ func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec strin
 		if err := repair.Add(ctx, job, exec, makeup.StandsForMany(x)); err != nil {
 			return nil, err
 		}
-		err := repair.Flush(ctx)
+		err := repair.Finish(ctx)
 		return repair.First, err
 	}
 	var needs commit.Need

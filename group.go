@@ -32,6 +32,9 @@ func checkGroup(group string) error {
 //
 // Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure). Then it gets
 // the note, and only ResumeGroup ends the pause.
+//
+// Without an actor (WithActor), the pause is the program's own, such as a customer's holiday: it causes no finding, and
+// RedriveAll leaves the due times that it skips. In a job with schedules of groups, it replaces a pause that has an actor.
 func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group), checkText("note", note, maxNote))
 	if err != nil {

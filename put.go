@@ -60,7 +60,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 
 // checkedPutCommand checks a single job against the state, and makes the command that puts it.
 func (s *Scheduler) checkedPutCommand(ctx context.Context, c *commit.Call, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
-	if err := s.checkAgainstStored(job, old); err != nil {
+	if err := s.checkAgainstStored(job, "", old); err != nil {
 		return nil, err
 	}
 	if err := s.checkFollowCycle(job, noneListed); err != nil {

@@ -109,7 +109,7 @@ func (s *Scheduler) makeUpAll(ctx context.Context, c *commit.Call, q Query, foun
 			return repair.Count, err
 		}
 	}
-	err := repair.Flush(ctx)
+	err := repair.Finish(ctx)
 	return repair.Count, err
 }
 

@@ -68,7 +68,7 @@ func (s *Scheduler) checkJob(j *Job) error {
 }
 
 // checkAgainstStored makes the checks of a job that depend on the stored one that it replaces.
-func (s *Scheduler) checkAgainstStored(j *Job, old planner.StoredJob) error {
+func (s *Scheduler) checkAgainstStored(j *Job, owner string, old planner.StoredJob) error {
 	if err := s.checkScheduleDialect(j, old); err != nil {
 		return err
 	}
@@ -77,12 +77,12 @@ func (s *Scheduler) checkAgainstStored(j *Job, old planner.StoredJob) error {
 			return err
 		}
 	}
-	return s.checkDueTimeLeft(j, old)
+	return s.checkDueTimeLeft(j, owner, old)
 }
 
 // checkInList makes all checks of one job in a list. Most jobs pass whatever is stored, so it reads the
 // stored job only for the others.
-func (s *Scheduler) checkInList(j *Job, listed func(id string) *Job) error {
+func (s *Scheduler) checkInList(j *Job, owner string, listed func(id string) *Job) error {
 	if err := s.checkJob(j); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (s *Scheduler) checkInList(j *Job, listed func(id string) *Job) error {
 		if err != nil {
 			return err
 		}
-		if err := s.checkAgainstStored(j, old); err != nil {
+		if err := s.checkAgainstStored(j, owner, old); err != nil {
 			return err
 		}
 	}
@@ -130,9 +130,9 @@ func (s *Scheduler) checkScheduleDialect(j *Job, old planner.StoredJob) error {
 	return nil
 }
 
-// checkDueTimeLeft refuses a schedule whose due times have all passed. There are three exceptions: the
-// stored job has that schedule already, the job has RemoveAfter, or a missed due time may still run.
-func (s *Scheduler) checkDueTimeLeft(job *Job, old planner.StoredJob) error {
+// checkDueTimeLeft refuses a schedule whose due times have all passed. There are four exceptions: the
+// stored job has that schedule already, Until ends it, the job has RemoveAfter, or a missed due time may still run.
+func (s *Scheduler) checkDueTimeLeft(job *Job, owner string, old planner.StoredJob) error {
 	if !s.scheduleHasEnded(job) {
 		return nil
 	}
@@ -140,7 +140,10 @@ func (s *Scheduler) checkDueTimeLeft(job *Job, old planner.StoredJob) error {
 	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
 		return nil
 	}
-	_, err := s.dueAfterPut(job, def, old, s.now()) // a dry run: it fails unless one of the three exceptions applies
+	if owner != "" { // it decides whether the job returns as the same
+		def.Labels = withOwner(def.Labels, owner)
+	}
+	_, err := s.dueAfterPut(job, def, old, s.now()) // a dry run: it fails unless one of the exceptions applies
 	return err
 }
 
@@ -451,7 +454,7 @@ func (s *Scheduler) checkList(jobs []Job, owner string) (index map[string]int, b
 	}
 	inParallel(len(jobs), func(i int) {
 		if errs[i] == nil {
-			errs[i] = s.checkInList(&jobs[i], listed)
+			errs[i] = s.checkInList(&jobs[i], owner, listed)
 		}
 	})
 	for i, err := range errs {

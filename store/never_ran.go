@@ -36,6 +36,12 @@ func HasLeft(g *GroupSchedule, exec string, x *Execution) bool {
 	return g == nil || g.Removed || g.State.Generation != KeyGeneration(exec) || (g.LeftAfter != 0 && x.Due <= g.LeftAfter)
 }
 
+// IsAfterEnd reports whether Until ends the present schedule of a group before a due time. g may be nil.
+func IsAfterEnd(g *GroupSchedule, due int64) bool {
+	until := g.GetTiming().GetUntil()
+	return until != 0 && due > until
+}
+
 // IsBackfilled reports whether one of a job's backfills covers its due times from first to last.
 func IsBackfilled(backfills []*BackfillCount, first, last int64) bool {
 	return slices.ContainsFunc(backfills, func(b *BackfillCount) bool { return !b.Closed && b.First <= first && last <= b.Last })
@@ -62,8 +68,8 @@ func (r records) Debtor(id string, job *Job, st *Schedule) (Debtor, error) {
 	return d, nil
 }
 
-// IsOpen reports whether work that never ran has still to be done. It has not if its job or schedule is gone, if later
-// runs have used up MaxRuns, or if a backfill has covered it.
+// IsOpen reports whether work that never ran has still to be done. It has not if its job or schedule is gone or has ended
+// before it, if later runs have used up MaxRuns, or if a backfill has covered it.
 func (r records) IsOpen(d Debtor, exec string, x *Execution) (bool, error) {
 	if d.Definition == nil || d.State.GetGeneration() != x.Generation {
 		return false, nil
@@ -72,7 +78,7 @@ func (r records) IsOpen(d Debtor, exec string, x *Execution) (bool, error) {
 	switch {
 	case IsGroupRun(x):
 		g, err := r.GroupSchedule(d.Job, x.Group)
-		return !HasLeft(g, exec, x) && allowsRun(g.State), err
+		return !HasLeft(g, exec, x) && !IsAfterEnd(g, x.Due) && allowsRun(g.State), err
 	case x.Origin == Origin_ORIGIN_SCHEDULE:
 		backfills, err := r.Backfills(d.Job)
 		return allowsRun(d.State) && !IsBackfilled(backfills, x.Due, max(x.Due, x.RangeTo)), err

@@ -1,6 +1,9 @@
 package store
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // RetiredSchedule is the schedule of a job that its program does not declare any more. Its only due time never comes,
 // whatever the clock says. So also a program that does not know retired jobs starts nothing new, and removes the job
@@ -24,6 +27,20 @@ const (
 	timingsMax      = 8
 	versionsReadMax = 100
 )
+
+// MayFollow reports whether one range can have due times of a timing, and of earlier timings. Each must simply apply from
+// its edit on, which a fixed delay or a move to another zone does not.
+func MayFollow(next *Timing, earlier []*Timing) bool {
+	if len(earlier) == 0 || len(earlier) >= timingsMax {
+		return false
+	}
+	hasDueTimes := func(t *Timing) bool { return t.FixedDelay == 0 && t.Schedule != "" && t.Schedule != RetiredSchedule }
+	return hasDueTimes(next) && hasDueTimes(earlier[0]) && slices.Equal(zonesOf(next.Schedule), zonesOf(earlier[0].Schedule))
+}
+
+func zonesOf(schedule string) []string {
+	return slices.DeleteFunc(strings.Fields(schedule), func(word string) bool { return !strings.HasPrefix(word, "CRON_TZ=") })
+}
 
 // GroupTimings returns the timings that a group's schedule has had since a time, newest first, as far as it knows them.
 func GroupTimings(g *GroupSchedule, since int64) []*Timing {

@@ -22,9 +22,7 @@ var payloadSeed = maphash.MakeSeed()
 
 // Watch notes the payload of an attempt whose handler has not begun.
 func (p *SharedPayload) Watch(at *dispatch.Attempt) {
-	claim := allowance.ClaimOf(at)
-	isOwn := claim != nil && claim.IsOwn
-	if !isOwn && (len(at.Payload) > 0 || at.Group != "") {
+	if claim := allowance.ClaimOf(at); claim == nil || !claim.IsOwn {
 		p.attempt = at
 		p.sum = maphash.Bytes(payloadSeed, at.Payload)
 	}

@@ -23,6 +23,9 @@ func (o *Obligations) Of(r *store.Reader, job, exec string, x *store.Execution) 
 	if open, err := r.IsOpen(o.debtor, exec, x); err != nil || !open {
 		return store.Obligation_OBLIGATION_EXCUSED, err
 	}
+	if backfilled, err := ReadBackfilled(r, job, x); err != nil || backfilled.HasAll(x) {
+		return store.Obligation_OBLIGATION_EXCUSED, err
+	}
 	if x.Obligation == store.Obligation_OBLIGATION_UNKNOWN {
 		return o.ofOlderRecord(r, x)
 	}

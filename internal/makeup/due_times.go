@@ -3,21 +3,61 @@ package makeup
 import (
 	"time"
 
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/store"
 )
 
-// timingsOf returns the timings that a series has had since the first due time of a range, newest first. A record from
-// below feature level 8 does not have them itself.
-func timingsOf(r *store.Reader, job string, x *store.Execution) ([]*store.Timing, error) {
-	switch {
-	case x.RangeTimings != nil:
-		return x.RangeTimings, nil
-	case x.Group == "":
-		return r.JobTimings(job, x.Due)
+// A dueRange is the record of a range, with what decides about its due times.
+type dueRange struct {
+	record     *store.Execution
+	timings    []*store.Timing      // since its first due time, newest first
+	schedule   *store.GroupSchedule // nil for a job's own
+	backfilled ledger.Backfilled
+	runsEach   int // the most executions that one due time gets
+}
+
+// readRange reads a record, and the other fields if that is a range.
+func readRange(r *store.Reader, job, exec string) (out dueRange, err error) {
+	x, err := r.Execution(job, exec)
+	out.record = x
+	if x.GetRangeCount() <= 1 {
+		return out, err
 	}
-	g, err := r.GroupSchedule(job, x.Group)
-	return store.GroupTimings(g, x.Due), err
+	if out.schedule, err = r.GroupSchedule(job, x.Group); err != nil {
+		return out, err
+	}
+	if out.backfilled, err = ledger.ReadBackfilled(r, job, x); err != nil {
+		return out, err
+	}
+	if out.runsEach, err = countTargets(r, job); err != nil {
+		return out, err
+	}
+	switch {
+	case x.RangeTimings != nil: // a record from below feature level 8 has none
+		out.timings = x.RangeTimings
+	case x.Group != "":
+		out.timings = store.GroupTimings(out.schedule, x.Due)
+	default:
+		out.timings, err = r.JobTimings(job, x.Due)
+	}
+	return out, err
+}
+
+// countTargets returns on how many nodes a due time of a job may run.
+func countTargets(r *store.Reader, job string) (n int, err error) {
+	rec, err := r.Job(job)
+	if rec.GetDefinition().GetEveryNode() {
+		err = r.Sessions(func(string, *store.Session) (bool, error) {
+			n++
+			return true, nil
+		})
+	}
+	return max(n, 1), err
+}
+
+func (d dueRange) isOpen(due int64) bool {
+	return !d.backfilled.Has(due) && !store.IsAfterEnd(d.schedule, due)
 }
 
 // dueTimesOf lists the due times of a range. A schedule counts only if it gives the range's number of due times, and ends

@@ -17,12 +17,12 @@ import (
 
 var need = commit.Need{Level: raftfsm.Level8, Field: "Redrive of a due time that never ran"}
 
-// A Repair makes up for some records, in the order in which it gets them. Call Flush after the last.
+// A Repair makes up for some records, in the order in which it gets them. Call Finish after the last.
 type Repair struct {
 	Log       *commit.Log
 	Call      *commit.Call
 	Schedules *schedule.Cache
-	// InBulk has it pass what a backfill has covered, and what the state machine refuses.
+	// InBulk has it pass dismissed records, and what the state machine refuses.
 	InBulk bool
 	// Due and Limit restrict the due times that it takes out of ranges. A Limit of 0 is none.
 	Due   store.Period
@@ -31,9 +31,10 @@ type Repair struct {
 	Count int             // of the runs that it has begun
 	First *raftfsm.Result // names the first of them
 
-	asked   int // runs of all commands
-	flushed int // what asked was at the last Flush
-	pending []*raftfsm.Command
+	asked    int   // runs of all commands
+	flushed  int   // what asked was at the last flush
+	unlisted error // about the first range whose due times are unknown
+	pending  []*raftfsm.Command
 }
 
 // StandsForMany reports whether a record has several due times or parents.
@@ -45,43 +46,37 @@ func (p *Repair) Add(ctx context.Context, job, exec string, isMany bool) error {
 	if !isMany {
 		return p.add(ctx, whole)
 	}
-	var x *store.Execution
-	var timings []*store.Timing
-	var backfills []*store.BackfillCount
+	var found dueRange
 	err := p.Log.View(func(r *store.Reader) (err error) {
-		if x, err = r.Execution(job, exec); x.GetRangeCount() <= 1 {
-			return err
-		}
-		if timings, err = timingsOf(r, job, x); err == nil && p.InBulk && x.Group == "" {
-			backfills, err = r.Backfills(job)
-		}
+		found, err = readRange(r, job, exec)
 		return err
 	})
 	switch {
 	case err != nil:
 		return err
-	case x.GetRangeCount() <= 1:
+	case found.record.GetRangeCount() <= 1:
 		whole.ManyParents = true
 		return p.add(ctx, whole)
 	}
-	due := dueTimesOf(p.Schedules, job, x, timings)
-	if due == nil && !p.InBulk {
-		return fmt.Errorf("%w: no known schedule has the %d due times of %s; run them with Backfill or Trigger, and dismiss the record",
-			errs.ErrConflict, x.RangeCount, store.JoinID(job, exec))
+	due := dueTimesOf(p.Schedules, job, found.record, found.timings)
+	if due == nil && p.unlisted == nil {
+		p.unlisted = fmt.Errorf("%w: no known schedule has the %d due times of %s; run them with Backfill or Trigger, and dismiss the record",
+			errs.ErrConflict, found.record.RangeCount, store.JoinID(job, exec))
 	}
-	return p.addRange(ctx, job, exec, due, func(at int64) bool { return p.Due.Has(at) && !store.IsBackfilled(backfills, at, at) })
+	return p.addRange(ctx, job, exec, found, due)
 }
 
-// addRange makes up for the wanted ones among the due times of a record. Each command leaves the later due times in a
+// addRange makes up for the open ones among the due times of a record. Each command leaves the later due times in a
 // new record, which the next command names.
-func (p *Repair) addRange(ctx context.Context, job, exec string, due []int64, wanted func(int64) bool) error {
+func (p *Repair) addRange(ctx context.Context, job, exec string, of dueRange, due []int64) error {
+	wanted := func(at int64) bool { return p.Due.Has(at) && of.isOpen(at) }
 	for {
 		c := &raftfsm.MakeUp{Job: job, Execution: exec, InBulk: p.InBulk}
 		for ; len(due) > 0 && !wanted(due[0]); due = due[1:] {
 			c.CountBefore++
 			c.LastBefore = due[0]
 		}
-		for ; len(due) > 0 && wanted(due[0]) && len(c.Due) < p.room(); due = due[1:] {
+		for ; len(due) > 0 && wanted(due[0]) && len(c.Due)*of.runsEach < p.room(); due = due[1:] {
 			c.Due = append(c.Due, due[0])
 		}
 		if len(c.Due) == 0 {
@@ -114,11 +109,19 @@ func (p *Repair) add(ctx context.Context, c *raftfsm.MakeUp) error {
 	if p.asked-p.flushed < commit.BatchSize {
 		return nil
 	}
-	return p.Flush(ctx)
+	return p.flush(ctx)
 }
 
-// Flush commits the commands that wait for a full batch.
-func (p *Repair) Flush(ctx context.Context) error {
+// Finish commits the last commands. Only then does it report a range whose due times are unknown.
+func (p *Repair) Finish(ctx context.Context) error {
+	err := cmp.Or(p.flush(ctx), p.unlisted)
+	if err == nil && p.First == nil && !p.InBulk {
+		return fmt.Errorf("%w: a backfill has covered these due times, or their schedule has ended before them", errs.ErrConflict)
+	}
+	return err
+}
+
+func (p *Repair) flush(ctx context.Context) error {
 	cmds := p.pending
 	p.pending = nil
 	p.flushed = p.asked

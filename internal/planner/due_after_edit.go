@@ -42,12 +42,14 @@ type formerSchedule struct {
 // has converted the job's due times.
 func formerSchedules(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
 	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
+	wasDeleted := false
 	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {
 		v, err := readVersion(r, id, n)
 		if v.GetGeneration() == job.Generation && store.IsAbsence(v) { // its due times have gone on meanwhile
+			wasDeleted = v.Deleted // without a retirement before it, the old schedule had ended
 			continue
 		}
-		if err != nil || !hasComparableSchedule(v, job) || isMove(schedules, id, v.Definition, successor.Definition) {
+		if err != nil || wasDeleted || !hasComparableSchedule(v, job) || isMove(schedules, id, v.Definition, successor.Definition) {
 			return former, err
 		}
 		if v.Definition.Schedule != successor.Definition.Schedule {

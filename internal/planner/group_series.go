@@ -188,6 +188,9 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	if err != nil {
 		return nil, err
 	}
+	if sched, invalid := schedules.Get(t.Schedule, s.ID()); invalid == nil && t.FixedDelay == 0 {
+		t = &store.Timing{Schedule: t.Schedule, Until: sched.End()}
+	}
 	edit := &raftfsm.ScheduleGroup{
 		Job: s.Job, Group: s.Group, Timing: t, Passed: passed, PausedThrough: s.Record.GetPausedThrough(),
 		BaseGeneration: old.Job.GetGeneration(), BaseVersion: old.Job.GetVersion(), BaseDue: s.Record.GetState().GetNextDue(),
@@ -195,7 +198,8 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	times := dueTimesIn(r, schedules)
 	def := definitionOf(t, s.policies)
 	var due DueAfterPut
-	if s.Paused() && s.Record.GetFirstSkipped() != 0 && times.IsMove(s.ID(), def, old) {
+	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsByProgram(s.pause) // their repair runs them
+	if s.Paused() && s.Record.GetFirstSkipped() != 0 && !skipsAreOwed && times.IsMove(s.ID(), def, old) {
 		due, edit.FirstSkipped, err = s.moveDuringPause(times, old, t, now)
 	} else {
 		const startOver = true

@@ -68,12 +68,14 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return out, nil
 	}
 	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
-	if start, ok := justStarted(sched, now); ok && !sameSchedule && old.mayBeginAt(start) && d.Level() >= raftfsm.Level8 {
-		out.Next = start
-		if d.awaitsStart(job, old, now) { // the new start takes the place of the old one
-			out.Missed = nil
+	if start, ok := justStarted(sched, now); ok && !sameSchedule && d.Level() >= raftfsm.Level8 {
+		switch d.stageOf(job, old, start, now) {
+		case awaitsStart: // the new start takes the place of the old one
+			return DueAfterPut{Next: start}, nil
+		case notUnderWay:
+			out.Next = start
+			return out, nil
 		}
-		return out, nil
 	}
 	out.Next, err = d.firstDueAfterEdit(job, def, sched, sameSchedule, now)
 	return out, err
@@ -86,24 +88,34 @@ func justStarted(sched *schedule.Schedule, now time.Time) (start int64, ok bool)
 	return first.UnixNano(), ok
 }
 
-// mayBeginAt reports whether an edit begins a series like a new one, because it has had no due time yet, or has ended.
-func (stored StoredJob) mayBeginAt(start int64) bool {
-	st := stored.State
-	hasEnded := stored.Due() == 0 && st.Active == 0
-	return (st.LastDue == 0 || hasEnded) && start > st.LastDue && !st.Paused
-}
+// A stage says how far a series has come when an edit gives it a start that has just passed.
+type stage int
 
-// awaitsStart reports whether a series is due at a start that has just passed.
-func (d *DueTimes) awaitsStart(job string, stored StoredJob, now time.Time) bool {
-	if stored.Due() == 0 {
-		return false
+const (
+	underWay    stage = iota // the start does not run, or each call with the present time would cause a run
+	notUnderWay              // it has had no due time yet, or is past its end
+	awaitsStart              // it is due at a start that has just passed
+)
+
+func (d *DueTimes) stageOf(job string, stored StoredJob, newStart int64, now time.Time) stage {
+	st := stored.State
+	if st.Paused || newStart <= st.LastDue {
+		return underWay
+	}
+	if stored.Job.Definition.Schedule == "" {
+		return notUnderWay
 	}
 	sched, err := d.Schedules.Get(stored.Job.Definition.Schedule, job)
 	if err != nil {
-		return false
+		return underWay
 	}
-	start, ok := justStarted(sched, now)
-	return ok && start == stored.Due()
+	switch start, ok := justStarted(sched, now); {
+	case ok && start == stored.Due():
+		return awaitsStart
+	case st.LastDue == 0, stored.Due() == 0 && st.Active == 0 && sched.End() < newStart:
+		return notUnderWay
+	}
+	return underWay
 }
 
 // firstDueAfterEdit returns the first due time of an edited job whose schedule applies from now on, 0 if

@@ -12,6 +12,17 @@ func (s *Schedule) HasEnd() bool {
 	return slices.ContainsFunc(s.rules, func(r rule) bool { return r.spec.hasEnd() })
 }
 
+// End returns the last moment that Until leaves the schedule, in Unix nanoseconds. It is 0 if a rule has no end.
+func (s *Schedule) End() (end int64) {
+	for i := range s.rules {
+		if !s.rules[i].spec.hasEnd() {
+			return 0
+		}
+		end = max(end, s.rules[i].until)
+	}
+	return end
+}
+
 // AllowingEarlyEnd returns a schedule that compiles although Until ends rules before their first due time, as for a
 // subscription that is canceled during its trial. No release reads such a rule, so a date in 1970 takes its place.
 func (b Builder) AllowingEarlyEnd() Builder {

@@ -55,12 +55,11 @@ func (e *entry) completeComeback(job *jobState) error {
 		return nil
 	}
 	job.comesBack = false
-	job.endRemoval()
 	job.record.Version++
 	job.record.UpdatedAt = e.now
 	job.record.Actor = e.cmd.Actor
 	job.record.Note = e.cmd.Note
-	if err := e.clearPause(job); err != nil { // the removal has left the details of a pause
+	if err := e.restorePause(job); err != nil {
 		return err
 	}
 	if err := e.unlistRemovedSuccesses(job); err != nil {

@@ -296,6 +296,7 @@ func (e *entry) fireRun(s series, c *command.Fire, run *command.Run) error {
 		x := &store.Execution{Generation: s.job.generation(), Group: s.group, Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
 		x.Obligation = e.obligationOfRun(s)
 		x.HeadStart = s.record.GetWaitedInVain()
+		x.NotAhead = mayPassStarved(s.job, x) // a node does not start its attempts on standby by rank
 		if c.Queue {
 			x.HasOverlap = true
 			x.Overlap = store.Overlap_OVERLAP_QUEUE
@@ -327,7 +328,7 @@ func (e *entry) recordRange(s series, c *command.Span) error {
 		if err := e.recordSkipped(s.job, s.keyOf(c.From), &command.Run{Due: c.From}); err != nil {
 			return err
 		}
-		e.closeRange(s)
+		s.state.LastRange = ""
 	}
 	if s.state.LastRange != "" { // the key of the newest record of a range
 		x, err := e.tx.Execution(s.job.id, s.state.LastRange)

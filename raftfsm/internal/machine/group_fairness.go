@@ -24,7 +24,7 @@ func (e *entry) discountRepeatedFailure(job *jobState, x *store.Execution, statu
 	return nil
 }
 
-// noteTurn lets a group keep the time that its run has waited for a slot in vain, until a run gets its turn. Groups
+// noteTurn lets a group keep the time that its run has waited for a slot in vain. Each run uses up half of it. Groups
 // become due in the same order each time, so the last ones would always miss their deadlines otherwise.
 func (e *entry) noteTurn(job *jobState, x *store.Execution, status store.Status, reason store.Reason) error {
 	if !store.IsGroupRun(x) || !e.follows(starvedGroupsGoFirst) {
@@ -35,7 +35,7 @@ func (e *entry) noteTurn(job *jobState, x *store.Execution, status store.Status,
 	switch {
 	case err != nil || !s.exists():
 	case wasAttempted(x):
-		s.setWaitedInVain(0)
+		s.setWaitedInVain(s.record.WaitedInVain / (2 * second) * second) // the rest decides among those that have just run
 	case status == store.Status_STATUS_MISSED && reason == store.Reason_REASON_DEADLINE && !job.state.Paused:
 		s.setWaitedInVain(s.record.WaitedInVain + min(job.definition().StartDeadline, max(e.now-x.Due, 0)))
 	}

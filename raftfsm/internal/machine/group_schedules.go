@@ -166,7 +166,9 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 			return s, err
 		}
 	}
-	e.closeRange(s)
+	if err := e.carryRangeOver(s, c.Timing.Schedule, c.Timing.FixedDelay); err != nil {
+		return s, err
+	}
 	if isEdit {
 		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
 	}
@@ -233,6 +235,7 @@ func (e *entry) removeSeries(s series) error {
 	s.setWaitedInVain(0)
 	if e.follows(removedScheduleServesRedrives) {
 		s.record.LeftAfter = min(s.state.LastDue, e.now+rateSlack) // a fast clock must not end later due times
+		s.state.LastRange = ""
 		s.job.state.HadGroupSchedules = true
 	}
 	if err := e.releaseResults(s.job, keptBy(s.record)); err != nil {

@@ -114,7 +114,9 @@ func (e *entry) saveJob(job *jobState) error {
 	if job.state.Queued > 0 || e.m.held[job.id] > 0 {
 		e.m.jobsToRecheck[job.id] = true
 	}
-	job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
+	if !job.isAbsent() || !e.follows(removedJobKeepsPauses) {
+		job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
+	}
 	return e.writeSchedule(job.id, job.state)
 }
 

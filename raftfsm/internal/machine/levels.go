@@ -252,7 +252,7 @@ const (
 	pausedFollowerKeepsResults
 	// The removed schedule of a group stays while one of its runs can be redriven.
 	removedScheduleServesRedrives
-	// A retired job keeps its pauses when it is removed.
+	// A retired job keeps its pauses, and a request to skip a run, also when it is removed.
 	removedJobKeepsPauses
 	// The failures of a group with a schedule count once toward PauseAfterFailures.
 	groupsFailOnce

@@ -39,6 +39,8 @@ func (e *entry) makeUp(c *command.MakeUp) (*command.Result, error) {
 		return refusalOfMakeUp(c, x, "its node is no member any more"), nil
 	case x.Origin == store.Origin_ORIGIN_SCHEDULE:
 		return e.makeUpDueTimes(job, c, one)
+	case x.ParentCount > 1 && store.IsRetired(job.definition()): // that definition does not say whether each gets a run
+		return refusalOfRetired(job), nil
 	case x.Reason == store.Reason_REASON_PAUSED && x.ParentCount > 1 && job.definition().GetFollow().GetEach():
 		return e.makeUpEachResult(job, one)
 	}

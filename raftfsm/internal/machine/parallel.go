@@ -44,6 +44,9 @@ func (e *entry) beginsInOwnQueue(job *jobState, exec string, x *store.Execution)
 	case hasLimit && e.mostInSharedQueues(job, x) > queueChangesPerJob:
 		// One log entry could not move so many executions later.
 		return true
+	case hasLimit && mayPassStarved(job, x):
+		// Its rank counts only within one queue.
+		return true
 	case hasLimit, isGrouped(x):
 		// x stays behind the executions in that queue. After an edit has removed the limit, groups still take their turns
 		// there until the queue is empty.

@@ -25,7 +25,8 @@ func (e *entry) groupPause(job *jobState, name string) (*store.GroupPause, error
 	return e.tx.GroupPause(job.id, name)
 }
 
-// pauseGroup pauses a group on request. It takes the place of a pause that failures have caused.
+// pauseGroup pauses a group on request. It takes the place of a pause that failures have caused, and the
+// program's request also that of a person's, because no due time is owed from then on.
 func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Result, error) {
 	if c.Group == "" || strings.ContainsRune(c.Group, 0) { // that byte separates the parts of keys
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group is empty or contains a zero byte"}, nil
@@ -34,7 +35,8 @@ func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Resul
 	if err != nil {
 		return nil, err
 	}
-	if old != nil && old.Failures == 0 { // it already lasts until a request ends it
+	excuses := e.cmd.Actor == "" && !store.IsByProgram(old) && job.state.GroupSchedules > 0 && e.follows(dueTimesHaveObligations)
+	if old != nil && old.Failures == 0 && !excuses { // it already lasts until a request ends it
 		return &command.Result{}, nil
 	}
 	if old == nil {

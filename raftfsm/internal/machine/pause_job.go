@@ -134,8 +134,9 @@ func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	endsByItself := c.ExpectUntil != 0 && e.follows(timedResumeKeepsSkip) // nobody has asked to take the skip back
-	unskipped := !endsByItself && job.cancelSkip()
+	endsByItself := c.ExpectUntil != 0 && e.follows(timedResumeKeepsSkip)                             // nobody has asked to take the skip back
+	hasPassed := job.state.Paused && job.state.SkipDue <= e.now && e.follows(dueTimesHaveObligations) // its record must not be owed
+	unskipped := !endsByItself && !hasPassed && job.cancelSkip()
 	switch {
 	case !job.state.Paused && unskipped:
 		return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)

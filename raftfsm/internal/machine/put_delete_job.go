@@ -160,7 +160,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 		return err
 	}
 	if old.Schedule != c.Definition.Schedule {
-		e.closeRange(job.ownSeries())
+		if err := e.carryRangeOver(job.ownSeries(), c.Definition.Schedule, c.Definition.FixedDelay); err != nil {
+			return err
+		}
 	}
 	if err := e.recallAhead(job); err != nil { // takes back runs that were prepared under the old version
 		return err

@@ -29,6 +29,11 @@ func (job *jobState) endRemoval() {
 	job.state.WasPausedUntil = never
 }
 
+// isAbsent reports whether a job is retired, or has removed itself.
+func (job *jobState) isAbsent() bool {
+	return job.state.RemovedByItself || store.IsRetired(job.definitionOrNil())
+}
+
 // mayReturnFrom reports whether a job is still at the version that has retired or removed it.
 func (job *jobState) mayReturnFrom(version uint64) bool {
 	return job.record.GetVersion() == version && (job.exists() || job.state.RemovedByItself)
@@ -55,15 +60,18 @@ func (e *entry) undoRemoval(job *jobState) error {
 	}
 	job.makeRecordWritable()
 	job.record.Deleted = false
-	if job.state.WasPaused { // the removal has left the other details
-		job.state.Paused = true
-		err = e.setPauseEnd(job, job.state.WasPausedUntil)
-	} else if job.state.PausedAt != never {
-		err = e.clearPause(job)
-	}
-	if err != nil {
+	if err := e.restorePause(job); err != nil {
 		return err
 	}
-	job.endRemoval()
 	return e.unlistRemovedSuccesses(job)
+}
+
+// restorePause ends the removal of a job, which has left the details of its pause.
+func (e *entry) restorePause(job *jobState) error {
+	defer job.endRemoval()
+	if !job.state.WasPaused {
+		return e.clearPause(job)
+	}
+	job.state.Paused = true
+	return e.setPauseEnd(job, job.state.WasPausedUntil)
 }

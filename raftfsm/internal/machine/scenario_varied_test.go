@@ -229,6 +229,12 @@ func (v *varied) complete(put *command.Put) *command.Command {
 	if rec, st := v.state(put.Job); rec != nil && !rec.Deleted {
 		put.BaseVersion, put.BaseDue, put.BaseWithdrawn = rec.Version, (&jobState{state: st}).nextDue(), st.Withdrawn
 	}
+	if v.level() >= command.Level8 && v.oneIn(2) {
+		put.Definition.Misfire = store.Misfire_MISFIRE_ALL
+		if rec, st := v.state(put.Job); st.RemovedByItself {
+			put.ReturnsFrom = rec.Version
+		}
+	}
 	if put.Definition.Schedule == "" || v.oneIn(20) {
 		put.NextDue = never
 	}
@@ -356,7 +362,7 @@ func (v *varied) repair() *command.Command {
 	var newest []ledgerRecord
 	v.view(func(r *store.Reader) error {
 		return r.ExecutionsReverse(job, "", func(exec string, x *store.Execution) (bool, error) {
-			if isUnfinished(x) || IsRedrivable(x) || v.oneIn(8) {
+			if isUnfinished(x) || IsRedrivable(x) || v.mayMakeUp(x) || v.oneIn(8) {
 				newest = append(newest, ledgerRecord{exec, x})
 			}
 			return len(newest) < 12, nil
@@ -366,6 +372,10 @@ func (v *varied) repair() *command.Command {
 		return nil
 	}
 	switch one := oneOf(v, newest...); {
+	case v.mayMakeUp(one.x):
+		return v.makeUp(job, one)
+	case one.x.Wait == onNode && v.level() >= command.Level8 && v.oneIn(4):
+		return &command.Command{Body: &command.Command_KeepPayload{KeepPayload: &command.KeepPayload{Job: job, Execution: one.exec, Token: one.x.Token}}}
 	case !isUnfinished(one.x):
 		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: one.exec, StartOver: v.oneIn(3), Queue: v.oneIn(2)}}}
 	case QueuedAfter(one.x, v.now) || v.oneIn(20):
@@ -377,6 +387,23 @@ func (v *varied) repair() *command.Command {
 	default:
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: one.exec, Terminate: v.oneIn(3), UnlessStarted: v.oneIn(3)}}}
 	}
+}
+
+func (v *varied) mayMakeUp(x *store.Execution) bool {
+	return store.NeverRan(x) && v.level() >= command.Level8
+}
+
+// makeUp runs a record that never ran, or one end of its range.
+func (v *varied) makeUp(job string, one ledgerRecord) *command.Command {
+	c := &command.MakeUp{Job: job, Execution: one.exec, InBulk: v.oneIn(2)}
+	switch x := one.x; {
+	case x.RangeCount <= 1 || x.RangeTo <= x.Due:
+	case v.oneIn(2):
+		c.Due = []int64{x.Due}
+	default:
+		c.Due, c.CountBefore, c.LastBefore = []int64{x.RangeTo}, x.RangeCount-1, x.RangeTo-1
+	}
+	return &command.Command{Body: &command.Command_MakeUp{MakeUp: c}}
 }
 
 // passed is the range of a job's due times from due until now, nil if there is none.

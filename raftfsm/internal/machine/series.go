@@ -173,9 +173,27 @@ func (e *entry) noteTimings(s series, x *store.Execution) (err error) {
 	return err
 }
 
-// closeRange keeps the due times of a new schedule out of the series' newest range, which has the timings of the old one.
-func (e *entry) closeRange(s series) {
-	if e.follows(dueTimesHaveObligations) {
-		s.state.LastRange = ""
+// carryRangeOver prepares the series' newest range for an edit that gives it another schedule. The range takes further due
+// times only if it can tell afterwards which they are.
+func (e *entry) carryRangeOver(s series, schedule string, fixedDelay int64) error {
+	exec := s.state.LastRange
+	if exec == "" || !e.follows(dueTimesHaveObligations) {
+		return nil
 	}
+	s.state.LastRange = ""
+	x, err := e.tx.Execution(s.job.id, exec)
+	if x.GetRangeCount() == 0 || x.RangeTo != s.state.LastDue {
+		return err
+	}
+	timings := x.RangeTimings
+	if timings == nil {
+		timings, err = e.timingsSince(s, x.Due)
+	}
+	next := &store.Timing{Schedule: schedule, FixedDelay: fixedDelay, Since: e.now}
+	if err != nil || !store.MayFollow(next, timings) {
+		return err
+	}
+	s.state.LastRange = exec
+	x.RangeTimings = append([]*store.Timing{next}, timings...)
+	return e.tx.PutExecution(s.job.id, exec, x)
 }

@@ -209,9 +209,15 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"), RateLimit: p.int(a, "rate"), RatePeriod: p.at(a, "per"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
-			RatePerGroup: p.int(a, "group-rate"),
-			Retry:        &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
+			RatePerGroup: p.int(a, "group-rate"), Misfire: store.Misfire(named(store.Misfire_value, "MISFIRE_", a["misfire"])),
+			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
+		if a["retired"] == "yes" {
+			put.Definition = command.Retire(rec.Definition)
+		}
+		if a["returns"] == "yes" {
+			put.ReturnsFrom = rec.Version
+		}
 		if rec.GetDeleted() {
 			put.BaseVersion = 0
 		}
@@ -296,6 +302,12 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes", EvenIfUncertain: a["uncertain"] == "yes"}}}
 	case "redrive":
 		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes"}}}
+	case "make-up": // run=due time, if the record has several
+		c := &command.MakeUp{Job: job, Execution: exec, InBulk: a["all"] == "yes", CountBefore: uint64(p.int(a, "before")), LastBefore: p.at(a, "last"), FirstAfter: p.at(a, "next")}
+		if a["run"] != "" {
+			c.Due = []int64{p.at(a, "run")}
+		}
+		return &command.Command{Body: &command.Command_MakeUp{MakeUp: c}}
 	case "dismiss":
 		return &command.Command{Body: &command.Command_Dismiss{Dismiss: &command.Dismiss{Job: job, Execution: exec, EndedAt: p.at(a, "ended")}}}
 	case "retry":
@@ -321,7 +333,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "resume-group":
 		return &command.Command{Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: job, Group: a["group"]}}}
 	case "delete":
-		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes"}}}
+		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes", Retired: a["retired"] == "yes"}}}
 	case "pause":
 		return &command.Command{Body: &command.Command_Pause{Pause: &command.Pause{Job: job, Until: p.at(a, "until"), HoldAll: a["all"] == "yes"}}}
 	case "resume":
@@ -335,7 +347,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "trigger":
 		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{
 			Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at"),
-			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"),
+			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"), Unique: a["unique"] == "yes",
 		}}}
 	case "start":
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}
@@ -424,6 +436,9 @@ func outcomeText(x *store.Execution) string {
 	}
 	if x.Reason != store.Reason_REASON_NONE {
 		text += " (" + strings.ToLower(strings.TrimPrefix(x.Reason.String(), "REASON_")) + ")"
+	}
+	if x.OwedSince != never {
+		text += ", owed"
 	}
 	if x.RangeCount > 0 {
 		text += fmt.Sprintf(", %d instants to %s", x.RangeCount, short(x.RangeTo))

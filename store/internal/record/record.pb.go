@@ -2415,7 +2415,7 @@ type GroupSchedule struct {
 	ExcusedFrom    int64  `protobuf:"varint,13,opt,name=excused_from,json=excusedFrom,proto3" json:"excused_from,omitempty"` // the first and the last moment of the newest ended pause that the program has asked for
 	ExcusedThrough int64  `protobuf:"varint,14,opt,name=excused_through,json=excusedThrough,proto3" json:"excused_through,omitempty"`
 	FailureStreak  uint64 `protobuf:"varint,15,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"` // of the job, in which a failure of the group has counted
-	WaitedInVain   int64  `protobuf:"varint,16,opt,name=waited_in_vain,json=waitedInVain,proto3" json:"waited_in_vain,omitempty"`  // how long its runs have waited before they missed their deadlines, since one last ran
+	WaitedInVain   int64  `protobuf:"varint,16,opt,name=waited_in_vain,json=waitedInVain,proto3" json:"waited_in_vain,omitempty"`  // how long its runs have waited before they missed their deadlines; each run halves it
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2567,7 +2567,7 @@ type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      string                 `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	FixedDelay    int64                  `protobuf:"varint,2,opt,name=fixed_delay,json=fixedDelay,proto3" json:"fixed_delay,omitempty"`
-	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // also without a fixed delay, unless an older release has stored it
 	Since         int64                  `protobuf:"varint,4,opt,name=since,proto3" json:"since,omitempty"` // when it was stored
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
