@@ -75,17 +75,18 @@ func (s *scenario) pruneByIndex(before int64) (commands int) {
 	return commands
 }
 
-// retained returns the state without what only Prune changes: the records of changes, and where its search begins.
+// retained returns the state without what only Prune changes: the records of changes, bare keys, and where its search begins.
 // It also leaves out the pages of the query index, which split by the order of changes.
 func (s *scenario) retained() map[string]string {
 	state := dump(s.t, s.f.st)
 	maps.DeleteFunc(state, func(key, _ string) bool {
 		kind, _, _ := strings.Cut(key, "/")
-		return slices.Contains([]string{"changes", "changed", "order", "meta"}, kind)
+		return slices.Contains([]string{"changes", "changed", "bare", "order", "meta"}, kind)
 	})
 	for _, job := range s.jobs {
 		_, st := s.state(job)
 		st.PruneFrom = ""
+		st.BareKeys = 0
 		state["schedule/"+job] = st.String()
 	}
 	return state
