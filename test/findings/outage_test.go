@@ -60,8 +60,8 @@ func TestManyGroupsAreJoinedAndFewJobsAreNot(t *testing.T) {
 			s.Must(err)
 		}
 		s.Pass(20 * time.Minute)
-		f := want(s.T, s.Scheduler, "failing a", "failing b", "failing digest g0")[2]
-		if !strings.Contains(f.Text, "19 other groups") || !strings.Contains(f.Repair, "redrive digest --all") {
+		f := want(s.T, s.Scheduler, "failing a", "failing b", "failing digest")[2]
+		if !strings.Contains(f.Text, "20 of its 20 schedules") || !strings.Contains(f.Repair, "redrive digest --all") {
 			t.Errorf("the finding is %+v", f)
 		}
 	})
@@ -97,7 +97,7 @@ func TestManyDifferentErrorsAreOneFindingWithoutADismissal(t *testing.T) {
 		}
 		s.Pass(20 * time.Minute)
 		f := want(s.T, s.Scheduler, "failing mail-blocked")[0]
-		if !strings.HasSuffix(f.Repair, "chronos redrive --kind h --all --since 2000-01-01T00:01:20Z") || strings.Contains(f.Repair, "dismiss") {
+		if !strings.HasSuffix(f.Repair, "chronos redrive --kind h --all --owed --since 2000-01-01T00:01:20Z") || strings.Contains(f.Repair, "dismiss") {
 			t.Errorf("the repair is %q", f.Repair)
 		}
 	})

@@ -325,7 +325,7 @@ var All = []Trouble{
 		Code: "groups-paused", Severity: warning, Job: "orders", Group: "acme",
 		Cause: func(s *Service) {
 			s.define(chronos.Job{ID: "orders"}, rig.Succeed)
-			s.Must(s.PauseGroup(s.Ctx, "orders", "acme", ""))
+			s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "orders", "acme", ""))
 			s.Pass(2 * day)
 		},
 		Repair: (*Service).resume,
@@ -335,7 +335,7 @@ var All = []Trouble{
 		Code: "groups-paused", Severity: warning, Job: "orders", Group: "acme",
 		Cause: func(s *Service) {
 			s.define(chronos.Job{ID: "orders"}, rig.Succeed)
-			s.Must(s.PauseGroup(s.Ctx, "orders", "acme", ""))
+			s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "orders", "acme", ""))
 			s.enqueue("orders", 1, ofAcme)
 			s.Pass(20 * time.Minute)
 		},
