@@ -73,7 +73,7 @@ type Narrowing struct {
 	// Wanted leaves out what RedriveAll leaves out for a reason in the state: due times that were left out on purpose or
 	// are made up for, and the runs of a schedule that was removed.
 	Wanted bool
-	// Owed selects only work that never ran, and that no later run makes up for.
+	// Owed selects only what the findings count: work that has failed or never ran, and that nothing has made up for.
 	Owed bool
 }
 

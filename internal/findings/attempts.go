@@ -51,9 +51,9 @@ func (l *look) usualOfJob(x *execution) usualDuration {
 			return true
 		})
 	}
-	// Items differ, and a few records miss the rare long ones. A new job resembles the others with its handler,
+	// Executions differ, and a few records miss the rare long ones. A new job resembles the others with its handler,
 	// unless it has a Timeout.
-	if !u.isKnown || !j.isScheduled() {
+	if !u.isKnown || !j.isScheduled() || j.hasKindToItself() {
 		ofKind := l.usualOfKind(j.kind)
 		u.longest = max(u.longest, ofKind.longest)
 		u.isKnown = u.isKnown || (ofKind.isKnown && j.def.Timeout == 0)
@@ -66,7 +66,8 @@ func (l *look) hasHeldUp(x *execution, since int64) bool {
 	return l.hasLasted(since, longWait) && l.hasLasted(since, longWaitFactor*l.usualFor(x).longest)
 }
 
-// checkAttempt reports a running attempt that takes far longer than usual, or keeps its schedule from running.
+// checkAttempt reports a running attempt that takes far longer than usual, or keeps its schedule from running, unless
+// its Timeout allows that.
 func (l *look) checkAttempt(x *execution) {
 	j := x.job
 	j.running++
@@ -74,17 +75,19 @@ func (l *look) checkAttempt(x *execution) {
 	if !l.hasLasted(start, longWait) {
 		return
 	}
-	lastSign := max(start, l.lastProgress(x))
+	lastSign := max(start, x.Progress.GetAt(), l.lastCheckpoint(x))
 	if !l.hasHeldUp(x, lastSign) {
 		return
 	}
 	usual := l.usualFor(x)
-	isTooLong := l.isFarTooLong(x, lastSign, usual)
-	if isTooLong || !x.isExpectedToLast(usual) {
+	isWithinTimeout := j.def.Timeout > 0 && !l.hasLasted(start, min(time.Duration(j.def.Timeout), never)+hungAfter)
+	isTooLong := !isWithinTimeout && l.isFarTooLong(x, lastSign, usual)
+	isAnnounced := isWithinTimeout || (x.Progress != nil && !usual.isKnown)
+	if isTooLong || !isAnnounced || x.Failures > 0 {
 		l.count(&j.longRunning, x, start)
 	}
 	blocks := l.blocksSchedule(x, start)
-	if !blocks && !isTooLong {
+	if isWithinTimeout || (!blocks && !isTooLong) {
 		return
 	}
 	text := "an attempt of " + x.owner() + " has run for " + span(l.age(start))
@@ -92,6 +95,9 @@ func (l *look) checkAttempt(x *execution) {
 		text += " instead of the usual " + span(usual.longest)
 	}
 	repair := "if it hangs, set Job.Timeout, and run: chronos cancel " + x.id()
+	if j.def.Timeout > 0 { // it does not end an attempt that has started without it
+		repair = "if it hangs: chronos cancel " + x.id()
+	}
 	if blocks {
 		text += ", and keeps its schedule from running"
 	} else if !usual.isKnown && j.def.Timeout == 0 {
@@ -106,20 +112,14 @@ func (l *look) checkAttempt(x *execution) {
 	l.add(f)
 }
 
-// isExpectedToLast reports whether the program announces a long attempt, by a Timeout or by Progress, and no earlier
-// success or failure speaks against that.
-func (x *execution) isExpectedToLast(usual usualDuration) bool {
-	return (x.job.def.Timeout > 0 || x.Progress != nil) && !usual.isKnown && x.Failures == 0
-}
-
-// lastProgress returns when an execution has last reported progress, or saved a checkpoint or a step.
-func (l *look) lastProgress(x *execution) int64 {
+// lastCheckpoint returns when an execution has last saved a checkpoint or a step, 0 if it has not.
+func (l *look) lastCheckpoint(x *execution) int64 {
 	if !x.HasCheckpoint {
-		return x.Progress.GetAt()
+		return 0
 	}
 	checkpoint, err := l.r.Checkpoint(x.job.id, x.key)
 	l.noteRead(err)
-	return max(x.Progress.GetAt(), checkpoint.GetAt())
+	return checkpoint.GetAt()
 }
 
 // isFarTooLong reports whether an attempt should have ended, counting from its start or its last progress.
@@ -127,8 +127,6 @@ func (l *look) isFarTooLong(x *execution, since int64, usual usualDuration) bool
 	switch {
 	case usual.isKnown:
 		return l.hasLasted(since, max(hungAfter, hungFactor*usual.longest))
-	case x.job.def.Timeout > 0: // it does not end an attempt that has started without it
-		return l.hasLasted(since, min(time.Duration(x.job.def.Timeout), never)+hungAfter)
 	case x.Progress != nil:
 		return l.hasLasted(since, silentAfter)
 	}

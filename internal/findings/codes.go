@@ -42,6 +42,8 @@ const (
 	Blocked         Code = "blocked"
 	AttemptsFailing Code = "attempts-failing"
 	Failing         Code = "failing"
+	Stalled         Code = "stalled"
+	Overloaded      Code = "overloaded"
 	Overdue         Code = "overdue"
 	Dropped         Code = "dropped"
 	Memory          Code = "memory"
@@ -60,7 +62,7 @@ var Codes = []Code{
 	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
 	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, RestoreHeld,
 	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
-	Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
+	Stalled, Overloaded, Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
 }
 
 // Severity is chronos.Severity.

@@ -33,10 +33,12 @@ type Finding struct {
 	ofWholeJob   bool   // it can explain the findings of all groups of its job
 	isRetried    bool   // its execution is one of those that AttemptsFailing counts
 	isOwed       bool   // it is about owed work, which has a repair of its own
+	isRelapse    bool   // later runs have made up for its failure
 	isWidespread bool   // it stands for many jobs or groups of its kind
 	pattern      string // of Error, as Query.ErrorGroup takes it
 	shared       string // names a cause that several jobs may have in common, such as a concurrency key
 	heldKey      string // the concurrency key of which its execution keeps a slot
+	heldUp       string // another job that waits for that slot
 }
 
 // Subject is chronos.Subject.
@@ -51,6 +53,9 @@ type identity struct {
 
 func (f *Finding) identity() identity {
 	s := f.Subject
+	if f.Code == Failing || f.Code == GroupsPaused { // a job has one, whichever groups it is about
+		s.Group = ""
+	}
 	if s.Job != "" {
 		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed}
 	}

@@ -74,6 +74,7 @@ func (l *look) checkJob(id string) {
 	} else if j.unfinished() > 0 {
 		l.hasBacklog = l.hasBacklog || j.kind.name == "" || j.kind.Backlog() > 0
 		l.checkUngrouped(j)
+		l.checkStall(j)
 	}
 }
 

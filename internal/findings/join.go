@@ -9,7 +9,7 @@ import (
 )
 
 // ofHandler has the codes that probably have one cause if many jobs or groups of a kind have them with the same error.
-var ofHandler = []Code{Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing, Overdue}
+var ofHandler = []Code{Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing, Stalled, Overloaded, Overdue}
 
 // cause identifies a finding after joinShared.
 func (f *Finding) cause() identity {
@@ -80,8 +80,11 @@ func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
 			continue
 		}
 		one := *f
+		if f.heldUp != "" {
+			one.Text = withRemark(one.Text, "job "+f.heldUp+" waits for its concurrency key")
+		}
 		if others := countOthers(alike); others != "" {
-			one.Text = withRemark(f.Text, "likewise "+atLeast(isCut, others))
+			one.Text = withRemark(one.Text, "likewise "+atLeast(isCut, others))
 		}
 		if isWidespread(f) {
 			one.isWidespread = true
@@ -125,13 +128,17 @@ func repairOfAll(alike []*Finding) string {
 	case first.Code == Failing && first.Subject.Execution != "":
 		// The time spares older failures, for which later runs have made up.
 		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.Since.Compare(b.Since) })
-		all += " --all --since " + oldest.Since.Format(time.RFC3339)
+		all += " --all"
+		if !slices.ContainsFunc(alike, func(f *Finding) bool { return f.isRelapse }) {
+			all += " --owed"
+		}
+		all += " --since " + oldest.Since.Format(time.RFC3339)
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
 			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
 		}
 		all += " --error " + ShellWord(first.pattern)
-		return "fix the cause, then: chronos redrive " + all + "; or accept it: chronos dismiss " + all
-	case first.Code == AttemptsFailing || first.isRetried:
+		return "fix the cause, then: " + redriveOrDismiss(all)
+	case first.Code == AttemptsFailing || first.Code == Stalled || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"
 	case first.Code == Hung:
 		return first.Repair + "; to see the others: chronos runs " + all + " --status running"

@@ -17,9 +17,10 @@ type kind struct {
 	jobsRetrying int  // jobs that have not succeeded since an attempt that will be retried
 
 	// These are nil until they are needed.
-	growth   *float64
-	mostFail *bool
-	usual    *usualDuration
+	growth    *float64
+	mostFail  *bool
+	usual     *usualDuration
+	lastHours *movement
 }
 
 func (l *look) readKinds() {
@@ -70,8 +71,31 @@ func (l *look) endsSoon(k *kind) bool {
 	return float64(k.Backlog()) < -l.growth(k)*longWait.Seconds()
 }
 
-func (l *look) severityOfBacklog(k *kind) Severity {
-	return criticalIf(k.name != "" && l.growth(k) >= 0)
+// severityOfBacklog returns how urgent work is that has waited since a time. A backlog that moves is a peak, until it has
+// lasted for hours without shrinking.
+func (l *look) severityOfBacklog(k *kind, since int64) Severity {
+	if k.name == "" || l.growth(k) < 0 {
+		return Warning
+	}
+	if k.lastHours == nil {
+		k.lastHours = &movement{}
+		l.noteRead(l.r.EachActivity(k.Number, store.ByMinute, store.ByMinute.Period(l.now-int64(longestPeak)), store.ByMinute.Period(l.now), k.lastHours.add))
+	}
+	standsStill := k.lastHours.lastSuccess <= store.ByMinute.Period(since)
+	return criticalIf(standsStill || (l.hasLasted(since, longestPeak) && uint64(k.Backlog()) >= k.lastHours.firstBacklog))
+}
+
+// movement sums up some minutes of a kind.
+type movement struct {
+	firstBacklog uint64
+	lastSuccess  int64 // the minute
+}
+
+func (m *movement) add(minute *store.Activity) {
+	m.firstBacklog = cmp.Or(m.firstBacklog, minute.BacklogPeak)
+	if endedAs(minute, store.Status_STATUS_SUCCEEDED) > 0 {
+		m.lastSuccess = minute.Period
+	}
 }
 
 // checkBacklog reports an old backlog that no rule has traced to a job. The counts of a kind are exact, even if the lists are cut.
@@ -81,7 +105,7 @@ func (l *look) checkBacklog(k *kind) {
 		return
 	}
 	l.add(&Finding{
-		Code: Behind, Severity: l.severityOfBacklog(k), Subject: l.subjectOfKind(k), Since: timeOf(since),
+		Code: Behind, Severity: l.severityOfBacklog(k, since), Subject: l.subjectOfKind(k), Since: timeOf(since),
 		Text:   sentence("kind %s is %s behind, with a backlog of %d", k.name, span(l.age(since)), k.Backlog()),
 		Repair: "chronos runs --status pending --kind " + ShellWord(k.name),
 	})

@@ -14,6 +14,7 @@ const (
 	longWait       = 5 * time.Minute // for due work, as in the alert ChronosQueueOld
 	longWaitFactor = 2               // times the usual duration of the job's attempts, if that is longer
 	longRateWait   = 6 * time.Hour   // for a rate, while the backlog still grows
+	longestPeak    = 2 * time.Hour
 	paceKnownAfter = 2 * time.Minute // a resume
 	oldPause       = 24 * time.Hour
 
@@ -32,9 +33,16 @@ const (
 	keepsFailingAfter = 5 * time.Minute
 
 	// What has happened.
-	freshFor   = time.Hour      // afterwards the cause of a failure is probably gone
-	recentFor  = 24 * time.Hour // as for Scheduler.UnrepairedFailures
-	longOutage = time.Hour      // is no deployment, so its missed due times count whatever the misfire policy says
+	freshFor  = time.Hour      // afterwards the cause of a failure is probably gone
+	recentFor = 24 * time.Hour // as for Scheduler.UnrepairedFailures
+
+	// Harm.
+	criticalShare  = 0.4              // of the work that fails; between every second run and every third, so that neither wavers
+	runsWeighed    = 12               // of one schedule
+	resultsSpan    = 15 * time.Minute // of items, because a failure often takes longer than a success
+	recoveredAfter = 4                // successes in a row, after failures that came back
+	overloadShare  = 0.2              // of the due times that are left out
+	stalledAfter   = 6 * time.Hour
 
 	// Slower kinds.
 	slowerFactor   = 2

@@ -24,14 +24,16 @@ func (l *look) lists() []list {
 	}
 	dayAgo := l.now - int64(recentFor)
 	recent := store.Period{From: dayAgo, To: math.MaxInt64}
+	old := store.Period{From: math.MinInt64, To: dayAgo - 1}
 
-	lists := []list{l.pausedGroups(), l.owedWork(), l.ended("failures", failedStatuses, recent, l.isJudgedByLastRun)}
-	for _, status := range neverRanStatuses { // apart, because harmless skips are common
-		lists = append(lists, l.ended(status.String(), []store.Status{status}, recent, func(p store.Position) bool {
-			return status == store.Status_STATUS_SKIPPED && l.isHarmlessSkip(p)
-		}))
+	lists := []list{
+		l.pausedGroups(), l.owedWork(), l.ended("failures", failedStatuses, recent, l.passEarlierRun),
+		l.ended("old failures", []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT}, old, l.countOldItem),
+		l.ended("old losses", []store.Status{store.Status_STATUS_LOST}, old, l.passEarlierRun), // only the record says if a restore was the cause
 	}
-	lists = append(lists, l.ended("old failures", failedStatuses, store.Period{From: math.MinInt64, To: dayAgo}, l.isNoLastRun))
+	for _, status := range neverRanStatuses { // apart, because harmless skips are common
+		lists = append(lists, l.ended(status.String(), []store.Status{status}, store.Always, func(e store.IndexEntry) bool { return l.passOmission(status, e) }))
+	}
 	if index.Failing > 0 {
 		lists = append(lists, l.jobsWith("failing jobs", store.JobFailing))
 	}
@@ -91,7 +93,7 @@ func (l *look) unfinished(name string, open func(due store.Period) *store.Cursor
 	return l.indexed(name, cursors, func(store.IndexEntry) bool { return false })
 }
 
-func (l *look) ended(name string, statuses []store.Status, period store.Period, isHarmless func(store.Position) bool) list {
+func (l *look) ended(name string, statuses []store.Status, period store.Period, isHarmless func(store.IndexEntry) bool) list {
 	cursors := func() (all []*store.Cursor) {
 		for _, status := range statuses {
 			const dismissed = false
@@ -101,7 +103,7 @@ func (l *look) ended(name string, statuses []store.Status, period store.Period, 
 		}
 		return all
 	}
-	return l.indexed(name, cursors, func(e store.IndexEntry) bool { return !period.Has(e.EndedAt) || isHarmless(e.Position) })
+	return l.indexed(name, cursors, func(e store.IndexEntry) bool { return !period.Has(e.EndedAt) || isHarmless(e) })
 }
 
 // indexed lists executions from the query index, newest first. Its keys are positions.
@@ -173,8 +175,8 @@ func (l *look) pausedGroups() list {
 			if job != next.Job {
 				next.Name = ""
 			}
-			l.noteRead(l.r.GroupPauses(job, next.Name, func(name string, _ *store.GroupPause) bool {
-				goesOn = visit(keyOf(store.GroupID{Job: job, Name: name}), false)
+			l.noteRead(l.r.GroupPauses(job, next.Name, func(name string, p *store.GroupPause) bool {
+				goesOn = visit(keyOf(store.GroupID{Job: job, Name: name}), l.passOwnPause(job, p))
 				return goesOn
 			}))
 			next = store.GroupID{Job: job + "\x00"}

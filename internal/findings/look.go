@@ -15,9 +15,8 @@ type look struct {
 	now    int64
 
 	r       *store.Reader
-	level   uint32 // the feature level
-	err     error  // of the first read that has failed; the rules take such a record for a missing one
-	cost    int    // see listBudget
+	err     error // of the first read that has failed; the rules take such a record for a missing one
+	cost    int   // see listBudget
 	missing ledger.MissingFinder
 	kinds   map[uint32]*kind // empty while work is not counted by kind
 	jobs    map[string]*job
@@ -45,7 +44,6 @@ func (l *look) checkWork(r *store.Reader) error {
 	l.r = r
 	l.missing.Reader = r
 	applied := r.Applied()
-	l.level = applied.GetLevel()
 	l.finder.starts.note(applied.GetSequence(), min(applied.GetLogTime(), l.now))
 	l.readKinds()
 	l.checkSuspects()
@@ -62,6 +60,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		l.checkPace(k)
 	}
 	l.checkRun()
+	l.weighGroups()
 	unifyPatterns(l.found)
 	l.trimBookmarks()
 	if l.hasOverflowed && !l.followsFlood() {
@@ -128,9 +127,14 @@ type job struct {
 	contendersWaiting int            // executions that have waited long for a slot
 	waits             bool           // due work has waited long for capacity
 
-	longRunning, retrying, failed, dropped, owed, leftOut tally
-	failedSinceSuccess                                    int // attempts of the executions in retrying
-	lastFailedRun                                         *Finding
+	longRunning, retrying, dropped, owed, leftOut tally
+	failed                                        failures
+	failedSinceSuccess                            int // attempts of the executions in retrying
+	begunSinceSuccess                             int // of those executions
+	omissions                                     omissions
+	groupPauses                                   groupPauses
+	isOverloaded                                  bool
+	hasEndedByRestore                             bool
 }
 
 // job reads a job. It returns nil for a job that somebody has deleted.
@@ -244,14 +248,8 @@ type tally struct {
 	error   string
 	pattern string
 	reason  store.Reason
-	status  store.Status
-	isItem  bool
-	noun    string // for one such execution that never ran
-}
-
-var nounOf = map[store.Origin]string{
-	store.Origin_ORIGIN_SCHEDULE: "due time", store.Origin_ORIGIN_BACKFILL: "due time",
-	store.Origin_ORIGIN_TRIGGER: "item", store.Origin_ORIGIN_FOLLOW: "result",
+	origin  store.Origin
+	group   string
 }
 
 // count adds an execution that has got into its trouble at a time.
@@ -273,9 +271,8 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.error = errorOf(x.Execution)
 		t.pattern = ledger.PatternOf(x.Execution)
 		t.reason = x.Reason
-		t.status = x.Status
-		t.noun = nounOf[x.Origin]
-		t.isItem = x.Origin == store.Origin_ORIGIN_TRIGGER
+		t.origin = x.Origin
+		t.group = x.Group
 	}
 }
 
@@ -305,6 +302,9 @@ func (l *look) checkTallies(j *job) {
 	l.checkSlots(j)
 	l.checkOutage(j)
 	l.checkFailed(j)
+	l.checkLoad(j)
+	l.checkLeftOutByRestore(j)
 	l.checkDropped(j)
 	l.checkOwed(j)
+	l.checkGroupPauses(j)
 }

@@ -2,6 +2,9 @@ package findings
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -27,8 +30,15 @@ func (l *look) checkPause(j *job) {
 		f.Repair = "fix the cause, then: chronos resume " + j.id
 		f.setFailure(l.newestFailure(j))
 	default:
-		l.checkRequestedPause(Paused, j.subject(""), st.PausedAt, l.heldSince(j))
-		return
+		how := l.howForgotten(st.PausedAt, l.heldSince(j))
+		if how == "" {
+			return
+		}
+		f.Code = Paused
+		f.Severity = Warning
+		f.ofWholeJob = false
+		f.Text = sentence("job %s has been paused %s", j.id, how)
+		f.Repair = "chronos resume " + j.id
 	}
 	l.add(f)
 }
@@ -50,18 +60,63 @@ func (l *look) heldSince(j *job) (since int64) {
 	return since
 }
 
-// checkRequestedPause reports a pause without an end that is old, or has held due work for long.
-func (l *look) checkRequestedPause(code Code, s Subject, pausedAt, heldSince int64) {
-	text := "%s has been paused for %s, without an end"
-	if heldSince != 0 && l.hasLasted(max(pausedAt, heldSince), longWait) {
-		text += ", and due work waits"
-	} else if !l.hasLasted(pausedAt, oldPause) {
+// howForgotten describes a pause without an end that is old, or has held due work for long. It returns "" for any other.
+func (l *look) howForgotten(pausedAt, heldSince int64) string {
+	how := "for " + span(l.age(pausedAt)) + ", without an end"
+	switch {
+	case heldSince != 0 && l.hasLasted(max(pausedAt, heldSince), longWait):
+		return how + ", and due work waits"
+	case l.hasLasted(pausedAt, oldPause):
+		return how
+	}
+	return ""
+}
+
+// groupPauses has the pauses that people have given the groups of one job.
+type groupPauses struct {
+	began map[string]int64 // by group
+	// These describe the newest that seems forgotten.
+	group, how string
+}
+
+// passOwnPause reports whether the pause of a group needs no read: the program has asked for it, and it explains no backlog.
+func (l *look) passOwnPause(job string, p *store.GroupPause) bool {
+	j := l.job(job)
+	return j == nil || (store.IsByProgram(p) && (j.kind.isExplained || j.unfinished() == 0))
+}
+
+func (l *look) noteGroupPause(j *job, group string, pausedAt, heldSince int64) {
+	all := &j.groupPauses
+	if all.began == nil {
+		all.began = map[string]int64{}
+	}
+	all.began[group] = pausedAt
+	if how := l.howForgotten(pausedAt, heldSince); how != "" && pausedAt >= all.began[all.group] {
+		all.group = group
+		all.how = how
+		l.noteLead(j.id, "")
+	}
+}
+
+// checkGroupPauses makes one finding of the newest forgotten pause of a job's groups, and of all older ones. So a time
+// selects them.
+func (l *look) checkGroupPauses(j *job) {
+	all := j.groupPauses
+	if all.how == "" {
 		return
 	}
-	l.add(&Finding{
-		Code: code, Severity: Warning, Subject: s, Since: timeOf(pausedAt),
-		Text: sentence(text, nameOf(s.Job, s.Group), span(l.age(pausedAt))), Repair: "chronos resume " + selection(s.Job, s.Group),
-	})
+	newest := all.began[all.group]
+	counted := slices.DeleteFunc(slices.Collect(maps.Values(all.began)), func(at int64) bool { return at > newest })
+	f := &Finding{
+		Code: GroupsPaused, Severity: Warning, Subject: j.subject(all.group), Since: timeOf(slices.Min(counted)),
+		Text: sentence("%s has been paused %s", nameOf(j.id, all.group), all.how), Repair: "chronos resume " + selection(j.id, all.group),
+	}
+	if len(counted) > 1 {
+		f.Subject.Group = ""
+		f.Text = sentence("%s of job %s have been paused, the last %s", atLeast(l.isCut, plural(len(counted), "group")), j.id, all.how)
+		f.Repair = "chronos resume " + j.id + " --groups-before " + timeOf(newest).Format(time.RFC3339Nano)
+	}
+	l.add(f)
 }
 
 func (l *look) checkGroupPause(id store.GroupID) {
@@ -76,8 +131,11 @@ func (l *look) checkGroupPause(id store.GroupID) {
 	g, err := l.r.Group(id)
 	l.noteRead(err)
 	j.kind.isExplained = j.kind.isExplained || g != nil
+	if store.IsByProgram(pause) || j.record.Deleted {
+		return
+	}
 	if pause.Failures == 0 {
-		l.checkRequestedPause(GroupsPaused, j.subject(id.Name), pause.At, l.lineSince(id, g))
+		l.noteGroupPause(j, id.Name, pause.At, l.lineSince(id, g))
 		return
 	}
 	f := &Finding{

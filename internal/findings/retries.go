@@ -30,6 +30,7 @@ func (l *look) checkRetries(x *execution) {
 			j.kind.jobsRetrying++
 		}
 		if since > j.state.LastSuccess {
+			j.begunSinceSuccess++
 			j.failedSinceSuccess += int(x.Failures)
 		} else if lastFailure > j.state.LastSuccess {
 			j.failedSinceSuccess++
@@ -64,8 +65,11 @@ func (l *look) checkOutage(j *job) {
 	if j.failedSinceSuccess < sureOutage && !l.hasLasted(t.first, outageAfter) {
 		return
 	}
+	// A few may only be what is left of earlier batches, of which the rest has succeeded.
+	hasStopped := j.begunSinceSuccess >= outageExecutions && isLargeShare(j.begunSinceSuccess, l.successesSince(j, t.last))
+	isWide := hasStopped || isLargeShare(t.count, l.successesSince(j, t.first))
 	l.replace(&Finding{
-		Code: AttemptsFailing, Severity: Critical, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern, ofWholeJob: true,
+		Code: AttemptsFailing, Severity: criticalIf(isWide), Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern, ofWholeJob: true,
 		Text:   sentence("%s, with %s waiting for a retry", problem, l.amount(t, "execution")),
 		Repair: "fix the cause, then: chronos retry " + j.id + " --all",
 	})

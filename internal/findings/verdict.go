@@ -58,10 +58,12 @@ var causesOf = map[Code][]Code{
 	Blocked:         {AttemptsFailing},
 	Capacity:        {Nobody, ParallelFull, AttemptsFailing},
 	ConcurrencyKey:  {Nobody, ParallelFull, AttemptsFailing},
-	GroupBehind:     {Nobody, ParallelFull, Hung, ScheduleBlocked, AttemptsFailing, Capacity, ConcurrencyKey, Memory},
+	GroupBehind:     {Nobody, ParallelFull, Hung, ScheduleBlocked, AttemptsFailing, Stalled, Capacity, ConcurrencyKey, Memory},
 	Behind:          {Nobody, ParallelFull, Hung, AttemptsFailing},
 	Slower:          {AttemptsFailing},
-	Overdue:         {Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing},
+	Overdue:         {Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing, Stalled},
+	ScheduleBlocked: {Stalled},
+	Overloaded:      {Nobody, ParallelFull, AttemptsFailing, Capacity, ConcurrencyKey, Memory},
 }
 
 // explains reports whether a finding with a code from causesOf is the cause of another finding about its job.
@@ -71,7 +73,7 @@ func (f *Finding) explains(effect *Finding) bool {
 		return false
 	case effect.Code == Blocked:
 		return f.ofWholeJob && effect.isRetried
-	case f.ofWholeJob:
+	case f.ofWholeJob, f.Code == Failing:
 		return true
 	case effect.Code == Slower: // one execution does not move a median
 		return false
@@ -86,6 +88,7 @@ func withoutEffects(found []*Finding) (causes []*Finding) {
 	for _, f := range found {
 		byIdentity[f.identity()] = f
 		holders[f.heldKey] = f
+		f.heldUp = "" // an earlier verdict may have seen jobs that this caller must not
 	}
 	causeOf := func(effect *Finding) *Finding {
 		for _, code := range causesOf[effect.Code] {
@@ -101,8 +104,12 @@ func withoutEffects(found []*Finding) (causes []*Finding) {
 		return nil
 	}
 	for _, f := range found {
-		if cause := causeOf(f); cause != nil && f.Severity == Critical {
+		cause := causeOf(f)
+		if cause != nil && f.Severity == Critical {
 			cause.Severity = Critical
+		}
+		if cause != nil && cause.Subject.Job != f.Subject.Job {
+			cause.heldUp = f.Subject.Job
 		}
 	}
 	for _, f := range found {

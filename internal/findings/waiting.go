@@ -119,7 +119,7 @@ func (l *look) checkLine(x, first *execution) {
 	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
 		return
 	}
-	severity := l.severityOfBacklog(j.kind)
+	severity := l.severityOfBacklog(j.kind, first.ReadyAt)
 	if x.Sleeping { // the program may intend this order
 		severity = Warning
 		waited += " behind one that sleeps"
@@ -200,7 +200,7 @@ func (l *look) checkSlotWait(x *execution, since int64) {
 	if missing == "" && !l.isBehind(x, since) {
 		return
 	}
-	f := &Finding{Severity: l.severityOfBacklog(j.kind), Subject: j.subject(""), Since: timeOf(since), ofWholeJob: true}
+	f := &Finding{Severity: l.severityOfBacklog(j.kind, since), Subject: j.subject(""), Since: timeOf(since), ofWholeJob: true}
 	var awaited string
 	switch key := j.def.ConcurrencyKey; {
 	case missing != "":

@@ -169,17 +169,16 @@ func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execu
 	switch {
 	case q.NeverRan && (!store.NeverRan(x) || max(x.Due, x.RangeTo) < q.reaches):
 		return false, nil
-	case !n.Wanted && !n.Owed:
-		return true, nil
-	case store.NeverRan(x):
+	case n.Owed:
+		return q.obligations.NeedsRepair(r, job, exec, x)
+	case n.Wanted && store.NeverRan(x):
 		obligation, err := q.obligations.Of(r, job, exec, x)
-		isOptional := obligation == store.Obligation_OBLIGATION_OPTIONAL && !n.Owed && store.WhyNoMakeUp(x) == ""
-		return err == nil && (obligation == store.Obligation_OBLIGATION_OWED || isOptional), err
-	case store.IsGroupRun(x) && !n.Owed:
+		return obligation != store.Obligation_OBLIGATION_EXCUSED && store.WhyNoMakeUp(x) == "", err
+	case n.Wanted && store.IsGroupRun(x):
 		g, err := r.GroupSchedule(job, x.Group)
 		return !store.HasLeft(g, exec, x), err
 	}
-	return !n.Owed, nil
+	return true, nil
 }
 
 // selectsNarrowed reports whether an execution meets the conditions of q.Narrowing.

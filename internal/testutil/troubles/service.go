@@ -138,6 +138,13 @@ func (s *Service) enqueue(job string, n int, request chronos.TriggerRequest) {
 	s.must(s.TriggerAll(s.Ctx, job, requests))
 }
 
+// subscribe gives n groups a schedule.
+func (s *Service) subscribe(job string, n int, schedule chronos.Schedule) {
+	for i := range n {
+		s.must(s.Schedule(s.Ctx, job, "customer/"+strconv.Itoa(i), schedule, []byte(Payload)))
+	}
+}
+
 func (s *Service) edit(id string, change func(*chronos.Job)) {
 	job := s.MustGet(id)
 	change(&job)

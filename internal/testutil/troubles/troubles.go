@@ -437,6 +437,86 @@ var All = []Trouble{
 		Repair: (*Service).fix,
 	},
 	{
+		Name: "a pause has skipped the bills of customers",
+		Code: "dropped", Severity: warning, Job: "bill",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "bill", Misfire: chronos.MisfireAll}, rig.Succeed)
+			s.subscribe("bill", 3, weekly)
+			s.Must(s.PauseWith(s.Ctx, "bill", chronos.PauseOptions{Until: rig.At("01:15:00")}))
+			s.Pass(30 * time.Hour)
+		},
+		Repair: func(s *Service) { s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "bill", NeverRan: true})) },
+	},
+	{
+		Name: "invoices failed before the weekend",
+		Code: "failing", Severity: critical, Job: "invoice", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "invoice", Parallel: 4}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("invoice", 30, plain)
+			s.Pass(60 * time.Hour)
+		},
+		Repair: func(s *Service) {
+			s.fix()
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "invoice"}))
+		},
+	},
+	{
+		Name: "every second run fails",
+		Code: "failing", Severity: critical, Job: "sync", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: chronos.Every(15 * time.Second)}, func(_ context.Context, x chronos.Execution) error {
+				if s.isBroken.Load() && x.Due.Second()%2 == 1 {
+					return ErrRefused
+				}
+				return nil
+			})
+			s.breakDown()
+			s.Pass(15*time.Minute + time.Second)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
+		Name: "support has forgotten the pauses of several groups",
+		Code: "groups-paused", Severity: warning, Job: "orders",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders"}, rig.Succeed)
+			for _, group := range []string{"a", "b", "c"} {
+				s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "orders", group, ""))
+			}
+			s.Pass(2 * day)
+		},
+		Repair: func(s *Service) {
+			for paused := range s.PausedGroups(s.Ctx, "orders") {
+				s.Must(s.ResumeGroup(s.Ctx, "orders", paused.Group))
+			}
+		},
+	},
+	{
+		Name: "items are postponed without end",
+		Code: "stalled", Severity: critical, Job: "export",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "export", Parallel: 4}, s.whileBroken(func(context.Context, chronos.Execution) error {
+				time.Sleep(time.Second)
+				return chronos.RetryAfter(2*time.Hour, nil)
+			}))
+			s.breakDown()
+			s.enqueue("export", 5, plain)
+			s.Pass(25 * time.Hour)
+		},
+		Repair: (*Service).fixAndRetry,
+	},
+	{
+		Name: "an overloaded job skips checks",
+		Code: "overloaded", Severity: warning, Job: "check",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "check", Parallel: 1}, rig.Busy(20*time.Second))
+			s.subscribe("check", 5, chronos.Every(time.Minute))
+			s.Pass(25 * time.Minute)
+		},
+		Repair: func(s *Service) { s.edit("check", func(j *chronos.Job) { j.Parallel = 5 }) },
+	},
+	{
 		Name: "a young service got ten times slower",
 		Code: "slower", Severity: warning, Job: "sync",
 		Cause: func(s *Service) {

@@ -1,0 +1,271 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+// failures has what a look knows of the failed executions of one job.
+type failures struct {
+	tally                          // of those that need a repair
+	groups         map[string]bool // of these
+	ungrouped      int
+	schedules      int  // groups whose scheduled runs are among them
+	hasOwnRun      bool // of the job's schedule, or after another job
+	hasOtherErrors bool
+
+	runsListed    int        // failed scheduled runs in the index, whether they need a repair or not
+	newestRun     *execution // of a schedule, likewise
+	lostLastRunAt int64      // the end of a failed last run whose record is gone
+}
+
+func (x *execution) hasFailed() bool { return ledger.HasFailed(x.Execution) }
+
+// needsRepair reports whether nothing has made up for an ended execution.
+func (l *look) needsRepair(x *execution) bool {
+	needs, err := l.obligations.NeedsRepair(l.r, x.job.id, x.key, x.Execution)
+	l.noteRead(err)
+	return needs
+}
+
+// checkEnded counts an execution that has failed or was left out.
+func (l *look) checkEnded(x *execution) {
+	switch {
+	case x.Reason == store.Reason_REASON_RESTORE:
+		l.checkEndedByRestore(x)
+	case x.hasFailed():
+		l.checkFailure(x)
+	case !l.needsRepair(x):
+	case x.Origin == store.Origin_ORIGIN_TRIGGER:
+		l.count(&x.job.dropped, x, x.EndedAt)
+	default:
+		l.count(&x.job.owed, x, x.EndedAt)
+	}
+}
+
+func (l *look) checkFailure(x *execution) {
+	f := &x.job.failed
+	if x.Origin == store.Origin_ORIGIN_SCHEDULE && (f.newestRun == nil || x.EndedAt > f.newestRun.EndedAt) {
+		x.Output = nil // a look keeps thousands of jobs
+		f.newestRun = x
+	}
+	if !l.needsRepair(x) {
+		return
+	}
+	f.hasOtherErrors = f.hasOtherErrors || (f.count > 0 && ledger.PatternOf(x.Execution) != f.pattern)
+	l.count(&f.tally, x, x.EndedAt)
+	if x.Group == "" {
+		f.ungrouped++
+		f.hasOwnRun = f.hasOwnRun || x.isOwnRun()
+		return
+	}
+	if f.groups == nil {
+		f.groups = map[string]bool{}
+	}
+	if store.IsGroupRun(x.Execution) && !f.groups[x.Group] {
+		f.schedules++
+	}
+	f.groups[x.Group] = true
+}
+
+// isOwnRun reports whether an execution is a run of its job's own schedule, or does the same work as the job's other runs.
+func (x *execution) isOwnRun() bool {
+	return (x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "") || ledger.IsRepeatedWork(x.job.def, x.Execution)
+}
+
+// checkLastRun finds the failed last run of a job with a schedule or Job.Follow, even if retention has removed it.
+func (l *look) checkLastRun(j *job) {
+	runsByItself := j.isScheduled() || j.def.Follow != nil
+	if !runsByItself || j.state.Failures == 0 {
+		return
+	}
+	x := l.newestFailure(j)
+	if x == nil {
+		j.failed.lostLastRunAt = j.state.LastEnd
+		l.noteLead(j.id, "")
+	}
+	l.checkExecution(x)
+}
+
+// newestFailure returns the newest failed execution since the job's last success, nil if it is not among the newest records.
+// It prefers one without a group.
+func (l *look) newestFailure(j *job) (found *execution) {
+	l.newestExecutions(j, store.KeyFloor(j.state.LastEnd+1), func(x *execution) bool {
+		if x.hasFailed() && x.EndedAt >= j.state.LastSuccess && (found == nil || x.Group == "") {
+			found = x
+		}
+		return found == nil || found.Group != ""
+	})
+	return found
+}
+
+// setFailure names the failed execution that a finding is about. x may be nil.
+func (f *Finding) setFailure(x *execution) {
+	if x != nil {
+		f.Subject.Execution = x.id()
+		f.Error = errorOf(x.Execution)
+		f.pattern = ledger.PatternOf(x.Execution)
+	}
+}
+
+// redriveOrDismiss returns the two commands that end a finding about the executions of a selection.
+func redriveOrDismiss(selection string) string {
+	return "chronos redrive " + selection + "; or accept it: chronos dismiss " + selection
+}
+
+// checkFailed makes one finding of a job's failures.
+func (l *look) checkFailed(j *job) {
+	switch f := &j.failed; {
+	case f.count > 0 && l.awaitsNextRuns(j):
+	case f.count > 0:
+		l.add(l.unrepaired(j))
+	case f.lostLastRunAt != 0:
+		l.add(&Finding{
+			Code: Failing, Severity: Critical, Subject: j.subject(""), Since: timeOf(f.lostLastRunAt),
+			Text:   sentence("the last run of job %s failed %s", j.id, ago(l.age(f.lostLastRunAt))),
+			Repair: "fix the cause, then: chronos trigger " + j.id + "; or accept it: chronos dismiss " + j.id + " --all",
+		})
+	case f.runsListed > 1 && f.newestRun != nil:
+		l.checkRelapses(f.newestRun)
+	}
+}
+
+// awaitsNextRuns reports whether all failures of a job are single ones of frequent schedules, whose next runs make up for
+// them before a person could.
+func (l *look) awaitsNextRuns(j *job) bool {
+	f := &j.failed
+	schedules := slices.Collect(maps.Keys(f.groups))
+	if f.hasOwnRun {
+		schedules = append(schedules, "")
+	}
+	areLastRuns := f.count == len(schedules) && f.schedules == len(f.groups) && !j.needsEachRun()
+	if !areLastRuns || f.count > separateMax || l.hasLasted(f.first, resultsSpan) {
+		return false
+	}
+	return !slices.ContainsFunc(schedules, func(group string) bool { return !l.runsOf(j, group).haveOneSlip() })
+}
+
+// unrepaired returns the finding about the failures of a job that need a repair.
+func (l *look) unrepaired(j *job) *Finding {
+	t := &j.failed
+	f := &Finding{Code: Failing, Severity: criticalIf(l.failsWidely(j)), Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern}
+	if len(t.groups) == 1 && t.ungrouped == 0 {
+		f.Subject.Group = t.group
+	}
+	owner := nameOf(j.id, f.Subject.Group)
+	if t.schedules > 1 {
+		owner += fmt.Sprintf(", for %d of its %d schedules,", t.schedules, j.state.GroupSchedules)
+	}
+	f.Text = sentence("%s of %s failed%s", l.amount(t.tally, "execution"), owner, l.when(t.tally))
+	selected := j.id + " --all"
+	switch {
+	case t.count == 1 && (t.hasOwnRun || t.schedules > 0) && (!l.isCut || j.hasOnlyRepeatedRuns()):
+		selected = t.subject.Execution
+		f.Text = sentence("%s of %s failed%s", j.nameOfFailedRun(), owner, l.when(t.tally))
+	case !j.isPlainQueue() || j.hasEndedByRestore: // --all alone would take more
+		selected += " --owed"
+	}
+	f.Repair = "fix the cause, then: " + redriveOrDismiss(selected)
+	if t.hasOtherErrors {
+		f.pattern = ""
+		f.Repair = "fix the causes, which --dry-run lists, then: " + redriveOrDismiss(selected)
+	}
+	return f
+}
+
+func (j *job) nameOfFailedRun() string {
+	if j.needsEachRun() {
+		return "a run"
+	}
+	return "the last run"
+}
+
+// failsWidely reports whether a large share of a job's runs, of its groups' schedules, or of its items fail.
+func (l *look) failsWidely(j *job) bool {
+	f := &j.failed
+	switch sources := len(f.groups) + f.ungrouped; {
+	case f.hasOwnRun && l.runsOf(j, "").failWidely():
+		return true
+	case f.hasOwnRun && sources == 1:
+		return false
+	case f.schedules > 0 && j.isMuchOfSchedules(f.schedules):
+		return f.schedules >= outageExecutions || l.runsOf(j, f.group).failWidely()
+	case sources < outageExecutions && (j.state.GroupSchedules > 0 || l.hasLasted(f.last, freshFor)):
+		return false
+	}
+	recent := l.recentResults(j)
+	return isLargeShare(min(recent.failed, f.count), recent.succeeded)
+}
+
+// checkRelapses keeps the finding about a schedule between its failures, if they keep coming back. x is the newest.
+func (l *look) checkRelapses(x *execution) {
+	j := x.job
+	runs := l.runsOf(j, x.Group)
+	if !runs.relapse() || (x.Group != "" && l.groupSchedule(x) == nil) || j.record.Deleted {
+		return
+	}
+	f := &Finding{
+		Code: Failing, Severity: criticalIf(runs.failWidely() && (x.Group == "" || j.isMuchOfSchedules(1))),
+		Subject: x.subject(), Since: timeOf(x.EndedAt), isRelapse: true,
+		Text:   sentence("a run of %s failed %s, and its failures keep coming back", x.owner(), ago(l.age(x.EndedAt))),
+		Repair: "fix the cause, then: " + redriveOrDismiss(x.id()),
+	}
+	f.setFailure(x)
+	l.add(f)
+}
+
+func (l *look) amount(t tally, noun string) string { return atLeast(l.isCut, plural(t.count, noun)) }
+
+func (l *look) when(t tally) string {
+	if t.count == 1 {
+		return " " + ago(l.age(t.last))
+	}
+	return ", the last " + ago(l.age(t.last))
+}
+
+// needsEachRun reports whether a later run does not make up for a due time.
+func (j *job) needsEachRun() bool { return store.Owes(j.def, j.def.Schedule, j.def.FixedDelay) }
+
+// hasOnlyRepeatedRuns reports whether each scheduled run of a job makes up for all earlier ones.
+func (j *job) hasOnlyRepeatedRuns() bool {
+	return j.isScheduled() && !j.needsEachRun() && !j.def.EveryNode && !store.HasGroupSeries(j.state)
+}
+
+// isPlainQueue reports whether all executions of a job are items that do not pause their groups.
+func (j *job) isPlainQueue() bool {
+	return !j.isScheduled() && j.state.LastDue == 0 && j.def.Follow == nil && !store.HasGroupSeries(j.state) && j.state.PausedGroups == 0
+}
+
+// The next two functions deal with an entry of the query index without a read of its record, and report whether they have.
+
+// passEarlierRun passes the failed runs of a schedule after the newest.
+func (l *look) passEarlierRun(e store.IndexEntry) bool {
+	j := l.job(e.Position.Job())
+	if j == nil || !isOfSchedule(e.Position) {
+		return j == nil
+	}
+	j.failed.runsListed++
+	return j.failed.runsListed > 1 && j.hasOnlyRepeatedRuns()
+}
+
+// countOldItem counts a failed item after the first few of its job. They may stay for weeks, and be many.
+func (l *look) countOldItem(e store.IndexEntry) bool {
+	j := l.job(e.Position.Job())
+	if j == nil || j.failed.ungrouped+len(j.failed.groups) < neighborsRead || !j.isPlainQueue() || e.EndedAt <= max(j.state.LastSuperseded, j.record.CreatedAt) {
+		return l.passEarlierRun(e)
+	}
+	if id := store.JoinID(j.id, e.Position.Exec()); !l.checked[id] {
+		l.checked[id] = true
+		j.failed.count++
+		j.failed.first = min(j.failed.first, e.EndedAt)
+	}
+	return true
+}
+
+func isOfSchedule(p store.Position) bool {
+	return p.MayHaveOrigin(store.Origin_ORIGIN_SCHEDULE) && !p.MayHaveOrigin(store.Origin_ORIGIN_TRIGGER)
+}

@@ -1,0 +1,121 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// NeedsRepair reports whether an execution has failed or was left out, and nothing has made up for that, at whatever age.
+// The findings count exactly these, and Narrowing.Owed selects them. What a restore has ended, and a failure that keeps
+// its group paused, have findings of their own.
+func (o *Obligations) NeedsRepair(r *store.Reader, job, exec string, x *store.Execution) (bool, error) {
+	if x.Dismissed || IsReplaced(x) || x.Reason == store.Reason_REASON_RESTORE {
+		return false, nil
+	}
+	if err := o.readJob(r, job); err != nil || o.debtor.Definition == nil || o.debtor.State.GetGeneration() != x.Generation {
+		return false, err
+	}
+	switch {
+	case HasFailed(x):
+		return o.failureNeedsRepair(r, exec, x)
+	case store.NeverRan(x):
+		return o.omissionNeedsRepair(r, exec, x)
+	case x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP:
+		wasChosen := x.HasOverlap || o.debtor.Definition.HasTriggerOverlap
+		return x.HasPayload && !wasChosen, nil
+	}
+	return slices.Contains(limitReasons, x.Reason), nil
+}
+
+// HasFailed reports whether an execution has failed, timed out or been lost.
+func HasFailed(x *store.Execution) bool {
+	return x.Status == store.Status_STATUS_FAILED || x.Status == store.Status_STATUS_TIMED_OUT || x.Status == store.Status_STATUS_LOST
+}
+
+// limitReasons are the reasons for which work is left out because it has exceeded a limit, and not by a policy's choice.
+var limitReasons = []store.Reason{
+	store.Reason_REASON_BUFFER, store.Reason_REASON_DEADLINE, store.Reason_REASON_WINDOW, store.Reason_REASON_NODE, store.Reason_REASON_DEPTH,
+}
+
+// omissionNeedsRepair is NeedsRepair for work that never ran. Unless a due time is owed, the next one makes up for it.
+func (o *Obligations) omissionNeedsRepair(r *store.Reader, exec string, x *store.Execution) (bool, error) {
+	isByLimit := slices.Contains(limitReasons, x.Reason)
+	if x.Obligation == store.Obligation_OBLIGATION_OPTIONAL && !isByLimit { // saves the reads for the commonest records
+		return false, nil
+	}
+	obligation, err := o.Of(r, o.debtor.Job, exec, x)
+	switch {
+	case obligation != store.Obligation_OBLIGATION_OPTIONAL || !isByLimit:
+		return obligation == store.Obligation_OBLIGATION_OWED, err
+	case x.Origin != store.Origin_ORIGIN_SCHEDULE:
+		return true, nil
+	case x.Group == "":
+		return max(x.Due, x.RangeTo) >= o.debtor.State.LastDue, nil
+	}
+	g, err := r.GroupSchedule(o.debtor.Job, x.Group)
+	return max(x.Due, x.RangeTo) >= g.GetState().GetLastDue(), err
+}
+
+// failureNeedsRepair is NeedsRepair for a failure. Of runs that do the same work, only the last counts.
+func (o *Obligations) failureNeedsRepair(r *store.Reader, exec string, x *store.Execution) (bool, error) {
+	def := o.debtor.Definition
+	if x.PausedGroup != 0 {
+		if pause, err := r.GroupPause(o.debtor.Job, x.Group); err != nil || pause.GetNumber() == x.PausedGroup {
+			return false, err
+		}
+	}
+	isOwed := x.Obligation == store.Obligation_OBLIGATION_OWED
+	if store.IsGroupRun(x) {
+		g, err := r.GroupSchedule(o.debtor.Job, x.Group)
+		if store.HasLeft(g, exec, x) {
+			return false, err
+		}
+		return isOwed || store.Owes(def, g.Timing.Schedule, g.Timing.FixedDelay) || g.LastResult == exec, nil
+	}
+	if isOwed || !IsRepeatedWork(def, x) {
+		return true, nil
+	}
+	st := o.debtor.State
+	stateKnowsRuns := def.Parallel == 0 && !def.EveryNode && r.Applied().GetLevel() >= levelWithRepairedRuns
+	if stateKnowsRuns && x.EndedAt < cmp.Or(st.RunsRepairedUntil, st.LastSuccess) {
+		return false, nil
+	}
+	later, err := o.hasLaterRun(r, exec, x)
+	return !later, err
+}
+
+// levelWithRepairedRuns is the feature level from which a job's state tells the success of a run from that of an item.
+const levelWithRepairedRuns = 7
+
+// IsRepeatedWork reports whether the next run of a job's own schedule, or after another job, does the work of an
+// unsuccessful execution, too. With Parallel, a trigger may be an item even without a payload.
+func IsRepeatedWork(def *store.Definition, x *store.Execution) bool {
+	switch {
+	case !store.IsPlainRun(x):
+		return false
+	case x.Origin == store.Origin_ORIGIN_FOLLOW:
+		return !def.GetFollow().GetEach()
+	case x.Origin == store.Origin_ORIGIN_TRIGGER && (def.Parallel > 0 || def.Schedule == "" || store.IsRetired(def)):
+		return false
+	}
+	return store.IsRetired(def) || !store.Owes(def, def.Schedule, def.FixedDelay)
+}
+
+// laterRead is how many records hasLaterRun reads.
+const laterRead = 1_000
+
+// hasLaterRun reports whether a later execution with the same work as x has had a result.
+func (o *Obligations) hasLaterRun(r *store.Reader, exec string, x *store.Execution) (found bool, err error) {
+	read := 0
+	err = r.Executions(o.debtor.Job, exec+"\x00", func(_ string, later *store.Execution) (bool, error) {
+		hasSucceeded := later.Status == store.Status_STATUS_SUCCEEDED
+		mayHaveHadPayload := hasSucceeded && later.Origin == store.Origin_ORIGIN_TRIGGER
+		hasResult := hasSucceeded || HasFailed(later) || later.AttemptsBeforeRedrive > 0
+		found = hasResult && !mayHaveHadPayload && IsRepeatedWork(o.debtor.Definition, later) && later.Target == x.Target
+		read++
+		return !found && read < laterRead, nil
+	})
+	return found, err
+}

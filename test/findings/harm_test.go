@@ -1,0 +1,158 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+// looks lets time pass n times. It returns a letter for each look: "." without a finding, else that of its severity.
+func looks(s *troubles.Service, n int, every time.Duration) string {
+	var seen strings.Builder
+	for range n {
+		s.Pass(every)
+		found, err := s.Findings(s.Ctx)
+		s.Must(err)
+		if len(found) == 0 {
+			seen.WriteByte('.')
+		} else {
+			seen.WriteByte(found[0].Severity[0])
+		}
+	}
+	return seen.String()
+}
+
+func wantLooks(s *troubles.Service, every time.Duration, wanted string) {
+	s.T.Helper()
+	if got := looks(s, len(wanted), every); got != wanted {
+		found, _ := s.Findings(s.Ctx)
+		s.T.Errorf("the looks are %s, want %s; the last has %+v", got, wanted, found)
+	}
+}
+
+// subscribe gives the groups g000, g001 and so on a schedule in "job".
+func subscribe(s *troubles.Service, n int, schedule chronos.Schedule) {
+	for i := range n {
+		_, err := s.Schedule(s.Ctx, "job", fmt.Sprintf("g%03d", i), schedule, nil)
+		s.Must(err)
+	}
+}
+
+func failIf(fails func(chronos.Execution) bool) chronos.Handler {
+	return func(_ context.Context, x chronos.Execution) error {
+		if fails(x) {
+			return rig.ErrBoom
+		}
+		return nil
+	}
+}
+
+func TestSeverityOfASchedule(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		period      time.Duration
+		runs, looks string
+	}{
+		"a slip":           {time.Minute, "....F.....", ".........."},
+		"two in a row":     {time.Minute, "......FF..", ".......w.."},
+		"an hourly slip":   {time.Hour, "......F..", "......w.."},
+		"an outage":        {time.Minute, "............FFFFFF.", ".............wwwcc."},
+		"every second run": {time.Minute, "F.F.F.F.F.F.F.F.....", "c.cccccccccccccccc.."},
+		"every third run":  {time.Minute, "..F..F..F..F..F..F", "..w..wwwwwwwwwwwww"},
+		"a nightly run":    {24 * time.Hour, "...F.", "...c."},
+	} {
+		for _, isOfGroup := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, isOfGroup), func(t *testing.T) {
+				play(t, func(s *troubles.Service) {
+					s.MustHandle(failIf(func(x chronos.Execution) bool { return c.runs[x.Due.Sub(rig.Epoch)/c.period-1] == 'F' }))
+					if isOfGroup {
+						s.MustPut(chronos.Job{})
+						subscribe(s, 1, chronos.Every(c.period))
+					} else {
+						s.MustPut(chronos.Job{Schedule: chronos.Every(c.period)})
+					}
+					s.Pass(time.Second)
+					wantLooks(s, c.period, c.looks)
+				})
+			})
+		}
+	}
+}
+
+func TestSeverityFollowsTheShareOfCustomers(t *testing.T) {
+	t.Parallel()
+	for name, job := range map[string]chronos.Job{
+		"failed":  {},
+		"owed":    {Misfire: chronos.MisfireAll},
+		"paused":  {PauseGroupOnFailure: true},
+		"retried": {Retry: chronos.Retry{MaxAttempts: 99, Initial: 2 * time.Minute, Max: 10 * time.Minute, NoJitter: true}},
+	} {
+		for firstHealthy, wanted := range map[string]string{"g001": "www", "g007": "www", "g008": "ccc"} {
+			t.Run(name+firstHealthy, func(t *testing.T) {
+				play(t, func(s *troubles.Service) {
+					s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Group < firstHealthy }))
+					s.MustPut(job)
+					subscribe(s, 20, chronos.Every(time.Hour))
+					s.Pass(105 * time.Minute)
+					wantLooks(s, time.Hour, wanted)
+				})
+			})
+		}
+	}
+}
+
+func TestOutageIsCriticalBeforeMostCustomersAreDue(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Fail)
+		s.MustPut(chronos.Job{})
+		subscribe(s, 20, chronos.Cron("0 9 20 * *"))
+		for i := range 3 {
+			_, err := s.Schedule(s.Ctx, "job", fmt.Sprint("early", i), chronos.Cron(fmt.Sprintf("30 %d 1 * *", i)), nil)
+			s.Must(err)
+		}
+		wantLooks(s, time.Hour, "wwc")
+	})
+}
+
+func TestSeverityFollowsTheShareOfItems(t *testing.T) {
+	t.Parallel()
+	for _, sharesKind := range []bool{false, true} {
+		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
+			s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Group != "" }))
+			s.MustPut(chronos.Job{Parallel: 9})
+			if sharesKind {
+				s.MustPut(chronos.Job{ID: "other"})
+			}
+			enqueue(s.Node, "job", 100, 0)
+			s.Pass(time.Hour)
+			enqueue(s.Node, "job", 3, 3)
+			wantLooks(s, 20*time.Minute, "ww")
+			enqueue(s.Node, "job", 30, 30)
+			wantLooks(s, 20*time.Hour, "cc")
+			enqueue(s.Node, "job", 30, 0)
+			wantLooks(s, time.Minute, "w")
+		})
+	}
+}
+
+func TestPeakIsCriticalOnlyIfItLasts(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Busy(2 * time.Minute))
+		s.MustPut(chronos.Job{Parallel: 1})
+		var seen strings.Builder
+		for range 100 {
+			enqueue(s.Node, "job", 4, 0)
+			seen.WriteString(looks(s, 1, 2*time.Minute))
+		}
+		if got := seen.String(); got[10:75] != strings.Repeat("w", 65) || got[85:] != strings.Repeat("c", 15) {
+			t.Errorf("the looks are %s", got)
+		}
+		wantLooks(s, time.Hour, "w")
+	})
+}

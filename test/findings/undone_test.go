@@ -1,0 +1,104 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+func TestStalls(t *testing.T) {
+	t.Parallel()
+	postpone := func(d time.Duration) chronos.Handler {
+		return func(context.Context, chronos.Execution) error { return chronos.RetryAfter(d, nil) }
+	}
+	for name, c := range map[string]struct {
+		handler chronos.Handler
+		items   int
+		looks   string
+	}{
+		"many":           {postpone(time.Hour), 3, ".wwwc"},
+		"few":            {postpone(time.Hour), 2, ".wwww"},
+		"until tomorrow": {postpone(20 * time.Hour), 3, "....."},
+		"sleeps": {func(ctx context.Context, x chronos.Execution) error {
+			return chronos.Sleep(ctx, fmt.Sprint(x.Attempt), 7*time.Hour)
+		}, 3, "........"},
+		"progress": {func(ctx context.Context, _ chronos.Execution) error {
+			return chronos.RetryAfter(time.Hour, chronos.Checkpoint(ctx, nil))
+		}, 3, "....."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(s *troubles.Service) {
+				s.MustHandle(c.handler)
+				s.MustPut(chronos.Job{Parallel: 4})
+				enqueue(s.Node, "job", c.items, 0)
+				wantLooks(s, 5*time.Hour, c.looks)
+			})
+		})
+	}
+}
+
+func TestPollingMayTakeAsLongAsBefore(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if x.Attempt <= 8 || x.Group != "" {
+				return chronos.RetryAfter(time.Hour, nil)
+			}
+			return nil
+		})
+		s.MustPut(chronos.Job{})
+		enqueue(s.Node, "job", 1, 0)
+		s.Pass(9 * time.Hour)
+		enqueue(s.Node, "job", 1, 1)
+		wantLooks(s, 5*time.Hour, "...w")
+	})
+}
+
+func TestRestartsStallALongRun(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Busy(3 * time.Hour))
+		s.MustPut(chronos.Job{Timeout: 4 * time.Hour})
+		enqueue(s.Node, "job", 1, 0)
+		for range 4 {
+			s.Pass(2 * time.Hour)
+			s.StopRun()
+			s.Start()
+		}
+		if f := want(s.T, s.Scheduler, "stalled job")[0]; !strings.Contains(f.Text, "interrupted") {
+			t.Errorf("the finding is %+v", f)
+		}
+	})
+}
+
+func TestOverload(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		job           chronos.Job
+		takes         time.Duration
+		looks, repair string
+	}{
+		"skips":            {chronos.Job{Parallel: 2, Timeout: time.Hour}, 20 * time.Second, "w", "Job.Parallel"},
+		"most are missed":  {chronos.Job{Parallel: 2, StartDeadline: 30 * time.Second}, 20 * time.Second, "c", "Job.Parallel"},
+		"slow":             {chronos.Job{}, 70 * time.Second, "w", "Job.Timeout"},
+		"slow as declared": {chronos.Job{Timeout: time.Hour}, 70 * time.Second, ".", ""},
+		"a few skips":      {chronos.Job{Parallel: 3}, 19 * time.Second, ".", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(s *troubles.Service) {
+				s.MustHandle(rig.Busy(c.takes))
+				s.MustPut(c.job)
+				subscribe(s, 10, chronos.Every(time.Minute))
+				s.Pass(10 * time.Minute)
+				wantLooks(s, 17*time.Second, strings.Repeat(c.looks, 30))
+				if c.repair != "" && !strings.Contains(want(s.T, s.Scheduler, "overloaded job")[0].Repair, c.repair) {
+					t.Errorf("the repair lacks %s", c.repair)
+				}
+			})
+		})
+	}
+}
