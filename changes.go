@@ -168,7 +168,7 @@ const (
 	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // but not at the end of a timed pause
 	ChangeGroupPaused      ChangeKind = "group.paused"         // by PauseGroup
 	ChangeGroupResumed     ChangeKind = "group.resumed"        // by ResumeGroup
-	ChangeGroupScheduled   ChangeKind = "group.scheduled"      // by Schedule or ScheduleAll with an actor
+	ChangeGroupScheduled   ChangeKind = "group.scheduled"      // by Schedule or ScheduleAll with an actor, or by an edit in the dashboard or the command
 	ChangeGroupUnscheduled ChangeKind = "group.unscheduled"    // by Unschedule with an actor
 	ChangeCanceled         ChangeKind = "executions.canceled"  // by CancelAll; by CancelGroup with an actor or a note; by Cancel or Terminate with an actor
 	ChangeRedriven         ChangeKind = "executions.redriven"  // by RedriveAll, or by Redrive with a named actor
@@ -213,7 +213,7 @@ type NotableChange struct {
 	MoreJobs bool
 	// Group is the group that the call has named. Selection describes the call's other filters, such as "job mail,
 	// stage failed", and is empty for a series. It never has the value of Query.Key, and shows an error only as
-	// its pattern.
+	// its pattern. For an edit of one group's schedule, it has the old schedule and the new one.
 	Group, Selection string
 	// Owner is Options.Owner for a deployment, and the owner of the jobs for a declaration.
 	Owner string

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -188,6 +189,27 @@ func (j *TypedJob[T]) typed(stored GroupSchedule[[]byte], err error) (GroupSched
 
 func (s *Scheduler) schedulesOf(job string) groupschedules.OfJob {
 	return groupschedules.OfJob{Job: job, Log: s.commits, Schedules: &s.schedules}
+}
+
+// reschedule is bridge.Bridge.Reschedule.
+func (s *Scheduler) reschedule(ctx context.Context, job, group, text string, payload []byte) (former string, err error) {
+	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
+	if err != nil {
+		return "", err
+	}
+	former, err = s.schedulesOf(job).Edit(ctx, c, group, func(old string) (groupschedules.Request, error) {
+		builder, err := bridge.EditedSchedule(old, text)
+		if err != nil {
+			return groupschedules.Request{}, invalid("schedule", "%v", err)
+		}
+		edited := Schedule{builder}
+		req := groupschedules.Request{Group: group, Timing: edited.timing(), Payload: payload}
+		return req, s.checkGroupSchedule(job, edited, req)
+	})
+	if errors.Is(err, planner.ErrPassed) {
+		err = invalid("schedule", "%s has no due time after now (%s)", text, s.now().UTC().Format(time.RFC3339))
+	}
+	return former, err
 }
 
 // withSchedulePayloads returns triggers with the payloads of their groups' schedules, unless they have their own. It

@@ -60,6 +60,7 @@ func (s *Scheduler) fillBridge() {
 		return s.storeLock.ListingTime()
 	}
 	b.BackupOwnState = s.backupOwnState
+	b.Reschedule = s.reschedule
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store
 	}

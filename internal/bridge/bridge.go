@@ -31,6 +31,9 @@ type Bridge struct {
 	// state of a cluster that has lost its majority. But if the node is only cut off, the backup lacks acknowledged
 	// writes, so it must not replace another backup.
 	BackupOwnState func(context.Context, io.Writer) error
+	// Reschedule changes the schedule of a group to what [EditedSchedule] makes of a text, and returns the former
+	// schedule. With a nil payload, the group keeps its own. It returns ErrNotFound if the group has no schedule.
+	Reschedule func(ctx context.Context, job, group, text string, payload []byte) (former string, err error)
 
 	jobOfHandler sync.Map
 }

@@ -38,10 +38,15 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 	}
 	commands := putCommands{of: o, count: count, request: request}
 	err = c.CommitEach(ctx, commit.Changes{
-		Count:   count,
-		Needs:   func(int) commit.Need { return commit.Need{Level: raftfsm.Level7, Field: "Schedule"} },
-		Job:     func(int) string { return "" },
-		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return commands.take(i) },
+		Count: count,
+		Needs: func(int) commit.Need { return commit.Need{Level: raftfsm.Level7, Field: "Schedule"} },
+		Job:   func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+			if count == 1 && c.Actor != "" {
+				return o.notedPutCommand(c, request(i))
+			}
+			return commands.take(i)
+		},
 		Done: func(i int, out commit.Outcome) error {
 			if out.Err != nil {
 				return explain(i, out.Err)
