@@ -55,6 +55,7 @@ var aimedBodies = map[string][]string{
 	"listSchedules":    nil,
 	"getSchedule":      nil,
 	"scheduleGroup":    {`{"group": "g", "schedule": "@yearly"}`},
+	"rescheduleGroup":  {`{"group": "g", "schedule": "@weekly"}`},
 	"scheduleAll":      {`{"schedules": [{"group": "g", "schedule": "@yearly"}]}`},
 	"unscheduleGroup":  {`{"group": "g"}`},
 	"skipRun":          {`{"due": "2001-01-01T00:00:00Z"}`},

@@ -29,6 +29,10 @@ var groupScheduleRoutes = []route{
 		header: []param{headerRequestID}, body: scheduleGroupJSON{}, status: http.StatusOK, result: scheduledJSON{}, run: scheduleGroup,
 	},
 	{
+		method: "POST", path: base + "/jobs/{id}:reschedule", action: ActionTrigger, name: "rescheduleGroup", doc: "Change the schedule of a group, and keep its payload and time zone unless the body has others; 404 if it has no schedule",
+		query: []param{paramNote}, header: []param{headerRequestID}, body: rescheduleJSON{}, status: http.StatusOK, result: rescheduledJSON{}, run: rescheduleGroup,
+	},
+	{
 		method: "POST", path: base + "/jobs/{id}:schedule-all", action: ActionTrigger, name: "scheduleAll", doc: "Store the schedules of many groups, and none if one is invalid; other groups keep theirs",
 		header: []param{headerRequestID}, body: scheduleAllJSON{}, status: http.StatusOK, result: scheduledAllJSON{}, run: scheduleAll,
 	},

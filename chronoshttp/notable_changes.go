@@ -38,7 +38,7 @@ type notableChangeJSON struct {
 	Jobs      []string           `json:"jobs,omitempty" doc:"the first five jobs that it has affected"`
 	MoreJobs  bool               `json:"more_jobs,omitempty" doc:"it has affected further jobs"`
 	Group     string             `json:"group,omitempty" doc:"the group that the call has named"`
-	Selection string             `json:"selection,omitempty" doc:"what else the call has selected by, in words; absent for a series of calls"`
+	Selection string             `json:"selection,omitempty" doc:"what else the call has selected by, in words, or the old and the new schedule of a group; absent for a series of calls"`
 	Owner     string             `json:"owner,omitempty" doc:"the program that was deployed, or has declared jobs"`
 	Release   string             `json:"release,omitempty" doc:"of a deployment"`
 	Nodes     []string           `json:"nodes,omitempty" doc:"the first 32 nodes that have started that release, or have survived a recovery"`

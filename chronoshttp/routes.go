@@ -277,6 +277,7 @@ var otherRoutes = []route{
 		body: scheduleJSON{}, status: http.StatusOK, result: schedulePreviewJSON{}, run: previewSchedule,
 		query: []param{
 			{name: "job", kind: "string", doc: "the ID from which H gets its values; the job need not exist"},
+			{name: "group", kind: "string", doc: "with job: preview what :reschedule stores for this group; 404 if it has no schedule"},
 			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 5"},
 		},
 	},

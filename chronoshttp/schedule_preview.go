@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/store"
 )
 
 // scheduleJSON is the body of a preview.
@@ -21,9 +22,10 @@ type schedulePreviewJSON struct {
 	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of each execution; next assumes that they take no time"`
 	Warnings  []string    `json:"warnings,omitempty" doc:"what is valid, but probably not meant"`
 	Refused   string      `json:"refused,omitempty" doc:"why only a job that has this schedule already can be put with it"`
+	Dropped   []string    `json:"dropped,omitempty" doc:"with group: the options of its present schedule that this one lacks"`
 }
 
-// previewSchedule explains a schedule. It reads no job, so it shows nothing that the caller has not sent.
+// previewSchedule explains a schedule. It reads only the schedule of a group, in the job that Authorize has allowed.
 func previewSchedule(c *call) error {
 	n, err := c.number("limit", 5, 1, 1000)
 	if err != nil {
@@ -40,9 +42,16 @@ func previewSchedule(c *call) error {
 	if s.IsZero() {
 		return invalid("schedule", "is required")
 	}
-	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s})}
+	group := c.param("group")
+	var dropped []string
+	if group != "" {
+		if s, dropped, err = c.previewEdit(c.param("job"), group, body.Schedule); err != nil {
+			return err
+		}
+	}
+	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s}), Dropped: dropped}
 	out.Warnings, out.Refused = bridge.ReviewSchedule(body.Schedule)
-	s = s.HashKey(cmp.Or(c.param("job"), "preview"))
+	s = s.HashKey(store.SeriesID(cmp.Or(c.param("job"), "preview"), group))
 	if err := s.Err(); err != nil {
 		return renameField(err, "Job.Schedule", "schedule")
 	}

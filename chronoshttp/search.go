@@ -14,6 +14,7 @@ import (
 const (
 	maxSearchText   = 256 // bytes; no ID, group or key is longer
 	maxSimilarNames = 10
+	maxJobsOfGroup  = 100
 )
 
 var searchRoutes = []route{{
@@ -24,12 +25,13 @@ var searchRoutes = []route{{
 
 // searchJSON says whether a job, an execution, a group or a key has the name that was searched for.
 type searchJSON struct {
-	Job       bool     `json:"job" doc:"a job has this ID"`
-	Execution bool     `json:"execution,omitempty" doc:"an execution has this ID"`
-	Group     bool     `json:"group" doc:"executions have this group"`
-	Key       bool     `json:"key" doc:"executions have this idempotency key"`
-	Groups    []string `json:"groups" doc:"other groups that contain the name, at most 10; first those like customer-4711 for 4711"`
-	GroupsCut bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all"`
+	Job         bool     `json:"job" doc:"a job has this ID"`
+	Execution   bool     `json:"execution,omitempty" doc:"an execution has this ID"`
+	Group       bool     `json:"group" doc:"executions or schedules have this group"`
+	ScheduledIn []string `json:"scheduled_in,omitempty" doc:"the first 100 jobs in which this group has a schedule"`
+	Key         bool     `json:"key" doc:"executions have this idempotency key"`
+	Groups      []string `json:"groups" doc:"other groups that contain the name, at most 10; first those like customer-4711 for 4711"`
+	GroupsCut   bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all"`
 }
 
 // search looks for a job, an execution, a group and a key with a name, among the jobs that the caller may read.
@@ -57,6 +59,10 @@ func search(c *call) error {
 	if out.Group, err = c.hasExecutions(chronos.Query{Group: text}); err != nil {
 		return renameField(err, "Query.Group", "q")
 	}
+	if out.ScheduledIn, err = c.jobsScheduling(text); err != nil {
+		return err
+	}
+	out.Group = out.Group || len(out.ScheduledIn) > 0
 	if out.Key, err = c.hasExecutions(chronos.Query{Key: text}); err != nil {
 		return err
 	}
@@ -84,6 +90,19 @@ func (c *call) hasExecutions(q chronos.Query) (bool, error) {
 	return n > 0, err
 }
 
+// jobsScheduling returns the readable jobs in which a group has a schedule.
+func (c *call) jobsScheduling(group string) (jobs []string, _ error) {
+	for job, err := range ledger.JobsScheduling(c.ctx, bridge.Of(c.sched()).Source, group) {
+		if err != nil || len(jobs) == maxJobsOfGroup {
+			return jobs, err
+		}
+		if c.canRead(job) {
+			jobs = append(jobs, job)
+		}
+	}
+	return jobs, nil
+}
+
 // addSimilarGroups adds the groups that contain a text.
 func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
@@ -108,6 +127,27 @@ func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 		out.Groups = append(out.Groups, name)
 	}
 	out.GroupsCut = groups.Incomplete || !c.canRead(AllJobs) // the answer must not tell how many groups others have
+	return c.addScheduledGroups(out, text)
+}
+
+// addScheduledGroups adds the groups with schedules that contain a text. It has its own budget, so that a long history
+// does not hide a new customer.
+func (c *call) addScheduledGroups(out *searchJSON, text string) error {
+	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
+	for g, err := range groups.Scheduled(c.ctx, bridge.Of(c.sched()).Source) {
+		if err != nil {
+			return err
+		}
+		if g.Group == text || slices.Contains(out.Groups, g.Group) || !c.canRead(g.Job) {
+			continue
+		}
+		if len(out.Groups) == maxSimilarNames {
+			out.GroupsCut = true
+			return nil
+		}
+		out.Groups = append(out.Groups, g.Group)
+	}
+	out.GroupsCut = out.GroupsCut || groups.Incomplete
 	return nil
 }
 

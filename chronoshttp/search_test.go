@@ -66,3 +66,26 @@ func TestSearchForAnExecution(t *testing.T) {
 		equal(t, "a caller who may read no job", finds(r.as(allowing(func(a Access) bool { return a.Job == "" })), id), false)
 	})
 }
+
+func TestSearchForGroupsThatHaveNotRun(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "digest"})
+		for _, group := range []string{"customer-1", "customer-4711", "left-4711", "order/000001", "order/004711", "x-Blue-7"} {
+			r.schedule(group, "@yearly", "")
+		}
+		equal(t, "error", r.s.Unschedule(t.Context(), "digest", "left-4711"), nil)
+		found := func(r *rig, text string) string {
+			got := decode[searchJSON](r.get(base + "/search?q=" + text).want(http.StatusOK))
+			return fmt.Sprint(got.Group, got.ScheduledIn, got.Groups, got.GroupsCut)
+		}
+		equal(t, "a part", found(r, "bLUE"), "false [] [x-Blue-7] false")
+		equal(t, "a removed schedule", found(r, "left-4711"), "false [] [] false")
+		stranger := r.as(allowing(func(a Access) bool { return a.Job == "" }))
+		for _, text := range []string{"customer-4711", "4711"} {
+			equal(t, text+" of another job", found(stranger, text), "false [] [] true")
+		}
+		r.h.limits.searched = 1
+		equal(t, "a name among too many", found(r, "customer-4711"), "true [digest] [] true")
+		equal(t, "a number among too many", found(r, "4711"), "false [] [customer-4711 order/004711] true")
+	})
+}
