@@ -10,6 +10,9 @@ function jobsText({ jobs = [], more_jobs: more, count: n }) {
 const groupText = (c) => (c.group ? `the group ${c.group}` : 'a group');
 const executions = (verb) => (c) => `${verb} ${plural(c.count, 'execution')}${c.group ? ` of ${groupText(c)}` : ''}`;
 
+// isScheduleEdit reports whether the selection of a change has the old and the new schedule of a group.
+export const isScheduleEdit = (c) => c.kind === 'group.scheduled' && Boolean(c.group && c.selection);
+
 const texts = {
   deployed: (c) => `Deployed ${c.release}`,
   declared: (c) => `Declared ${plural(c.count, 'change')} of the jobs of ${c.owner === 'program' ? 'the program' : c.owner || 'a program'}`,
@@ -19,7 +22,7 @@ const texts = {
   'jobs.resumed': (c) => `Resumed ${jobsText(c)}`,
   'group.paused': (c) => `Paused ${groupText(c)}`,
   'group.resumed': (c) => `Resumed ${groupText(c)}`,
-  'group.scheduled': (c) => `Scheduled ${c.selection ? plural(c.count, 'group') : groupText(c)}`,
+  'group.scheduled': (c) => (isScheduleEdit(c) ? `Changed the schedule of ${groupText(c)}` : `Scheduled ${c.selection ? plural(c.count, 'group') : groupText(c)}`),
   'group.unscheduled': (c) => `Unscheduled ${groupText(c)}`,
   'executions.canceled': executions('Canceled'),
   'executions.redriven': (c) => `${executions('Ran')(c)} again`,

@@ -60,10 +60,15 @@ const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
 const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), count_is_floor: all.some((n) => n.count_is_floor) });
 const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
 
-// noticeOfGroup shows whether the filter's group is paused. Without a job in the filter, all listed executions must have the same job.
+// noticeOfGroup shows the pause and the schedule of the filter's group. Without a job in the filter, it takes the job
+// from the group's schedules and listed executions, and lets the user choose among several.
 async function noticeOfGroup({ job, group }, listed, after) {
-  const jobs = job ? [job] : [...new Set((await listed).items.map((x) => x.job))];
-  return jobs.length === 1 && groupNotice(jobs[0], group, after);
+  if (job) return groupNotice(job, group, after);
+  const { scheduled_in: scheduled = [] } = await get(`/search${query({ q: group, exact: true })}`);
+  const jobs = [...new Set([...scheduled, ...(await listed).items.map((x) => x.job)])];
+  if (jobs.length === 1) return groupNotice(jobs[0], group, after);
+  return scheduled.length > 0 && h('p', { class: 'notice', id: 'group-jobs' }, 'Open the schedule of this group in: ',
+    scheduled.map((id, i) => [i > 0 && ', ', h('a', { href: executionsHref({ job: id, group }), 'data-key': `schedule in ${id}` }, id)]));
 }
 
 export function executionsPage() {

@@ -4,11 +4,14 @@ import { count, executionHref, executionsHref, h, jobHref, jobLink, path, plural
 import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
+import { field } from './fields.js';
+import { formDialog } from './form_dialog.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
-import { ownKey, preview, withPayloads } from './item.js';
+import { newKey, ownKey, preview, withPayloads } from './item.js';
 import { ageOf } from './numbers.js';
 import { pager } from './pager.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
+import { schedulePreview } from './schedule_preview.js';
 import { statusText } from './status.js';
 
 const note = { name: 'note', label: 'Reason (optional)' };
@@ -51,6 +54,39 @@ async function cancel(job, group) {
   return done;
 }
 
+// runNow triggers a group without a payload, so that the scheduler takes that of the group's schedule.
+async function runNow(job, { group, paused }) {
+  const key = newKey();
+  const done = await ask({
+    title: 'Run this group now?', confirm: 'Run now', fields: [note],
+    text: [h('span', null, named(job, group)), 'This is one further execution, with the payload of the group’s schedule. It waits for the group’s earlier executions.',
+      paused && h('strong', null, 'The group or its job is paused, so it runs when the pause ends.')].filter(Boolean),
+    act: async (v) => {
+      if (!await scheduleOf(job, group)) throw new Error('Somebody has removed the schedule and its payload, so nothing was triggered.');
+      return post(`/jobs/${path(job)}:trigger`, { group, note: v.note || undefined }, { 'Idempotency-Key': key });
+    },
+  });
+  if (done) toast(`Triggered the group: ${statusText(done)}`, done.final && done.status !== 'succeeded' ? 'warn' : 'good');
+  return done;
+}
+
+async function reschedule(job, group) {
+  const old = await get(`/jobs/${path(job)}:schedule${query({ group })}`); // the page may show an older one
+  const text = field({ name: 'schedule', label: 'Schedule', mono: true, wide: true, hint: 'Without CRON_TZ= before it, the group keeps its time zone.' });
+  const why = field({ ...note, wide: true });
+  const times = schedulePreview(text, () => ({ id: job, group }));
+  text.value = old.schedule;
+  text.input.addEventListener('input', times.update);
+  times.update();
+  const done = await formDialog({
+    name: 'reschedule', title: 'Edit the schedule', confirm: 'Save schedule', fields: [text, why],
+    body: [h('p', null, named(job, group), ' keeps its payload.', old.paused && ' Saving does not end the pause.'), h('div', { class: 'fields' }, text.node, times.node, why.node)],
+    act: () => post(`/jobs/${path(job)}:reschedule${query({ note: why.value })}`, { group, schedule: text.value.trim() }),
+  }).done;
+  if (done) toast(`Saved the schedule: ${done.schedule_in_words}`);
+  return done;
+}
+
 async function unschedule(job, group) {
   const done = await ask({
     title: 'Remove the schedule of this group?', confirm: 'Remove schedule', danger: true,
@@ -75,6 +111,8 @@ export const pauseGroupButton = (job, after) => button('pause', 'Pause a group',
 function groupButtons(job, group, paused, after, schedule) {
   const one = (action, label, act, name = label) => button(action, label, then(act, after), { class: 'small', 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
   return h('span', { class: 'buttons' },
+    schedule && one('trigger', 'Run now', () => runNow(job, schedule), 'Run now for'),
+    schedule && one('trigger', 'Edit', () => reschedule(job, group), 'Edit the schedule of'),
     paused?.failure && one('redrive', 'Run again', () => end(paused.failure, 'redrive', 'It returns to the head of its group. The pause ends, unless others of the group have failed, too.'), 'Run again the failure of'),
     paused ? one('resume', 'Resume group', () => resume(job, paused)) : one('pause', 'Pause group', () => pause(job, group)),
     one('cancel', 'Cancel group', () => cancel(job, group)),

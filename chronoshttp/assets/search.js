@@ -9,7 +9,7 @@ const executionsOf = (name, value, text) => h('a', { href: executionsHref({ [nam
 const exactMatches = (found, text) => [
   found.job && ['Open the job ', jobLink(text)],
   found.execution && h('a', { href: executionHref(text), 'data-key': 'execution' }, `Open the execution ${text}`),
-  ...['group', 'key'].map((name) => found[name] && executionsOf(name, text, `Show the executions with the ${name} ${text}`)),
+  ...['group', 'key'].map((name) => found[name] && executionsOf(name, text, name === 'group' && found.scheduled_in ? `Show the schedule and the executions of the group ${text}` : `Show the executions with the ${name} ${text}`)),
 ].filter(Boolean).map((link) => h('p', { class: 'notice' }, link));
 
 function similarGroups({ groups, groups_cut: cut }) {

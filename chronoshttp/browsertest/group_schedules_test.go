@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -36,4 +37,42 @@ func TestSchedulesOfGroups(t *testing.T) {
 	b.visit("jobs/book")
 	b.button("Delete book")
 	b.has("dialog", "Also drop 10 group schedules for good")
+}
+
+func TestHelpACustomer(t *testing.T) {
+	const ann = "<b>ann</b>"
+	const old = "CRON_TZ=Asia/Tokyo 0 9 1 1 *; jitter=5s"
+	b := newBrowser(t)
+	s, _ := newBank(t, chronos.Job{})
+	s.must(s.Handle("echo", func(_ context.Context, x chronos.Execution) error { return fmt.Errorf("got %s", x.Payload) }))
+	_, err := s.Put(t.Context(), chronos.Job{ID: "digest", Handler: "echo"})
+	s.must(err)
+	_, err = s.Schedule(t.Context(), "digest", ann, chronos.Cron(old), []byte("news"))
+	s.must(err)
+	b.open(s.base, "jobs?q=ann")
+	b.has("#results", ann)
+	b.click("#results a")
+	b.has("#group-schedule", "At 09:00")
+	b.inspect("customer", 800)
+
+	b.button("Edit the schedule of " + ann)
+	b.has("#schedule-preview", "At 09:00")
+	b.set("#reschedule [name=schedule]", "30 10 1 1 *")
+	for _, text := range []string{"At 10:30", "Asia/Tokyo", "drops jitter=5s"} {
+		b.has("#schedule-preview", text)
+	}
+	b.inspect("customer-edit", 800)
+	b.click("#reschedule [type=submit]")
+	b.has("#group-schedule", "At 10:30")
+	b.has("#group-schedule", "Asia/Tokyo")
+	b.button("Run now for " + ann)
+	b.confirm()
+	b.has("#runs", "got news")
+
+	_, err = s.Schedule(t.Context(), "book", ann, chronos.Cron(old), nil)
+	s.must(err)
+	b.visit("changes")
+	b.has("#changelist", old)
+	b.click("#changelist a[data-key^=group]")
+	b.has("#group-jobs", "book, digest")
 }
