@@ -44,7 +44,7 @@ func TestScheduleKeepsLevelAndPayload(t *testing.T) {
 		w.in = "news"
 		w.says(exitFailed, "schedule digest @daily --group ann", "--raise-level")
 		w.says(exitDone, "schedule digest @daily --group ann --payload-file - --raise-level")
-		w.says(exitFailed, "schedule digest @hourly --group ann", "--payload-file")
+		w.withoutRoute(":reschedule").says(exitFailed, "schedule digest @hourly --group ann", "--payload-file")
 
 		h, err := chronoshttp.New(chronoshttp.Config{
 			Scheduler: r.Scheduler, AllowPayloads: true,
@@ -52,7 +52,7 @@ func TestScheduleKeepsLevelAndPayload(t *testing.T) {
 		})
 		r.Must(err)
 		w.transport = inProcess{http.StripPrefix("/chronos", h)}
-		w.says(exitDone, "schedule digest @hourly --group ann", "01:00:00")
+		w.withoutRoute(":reschedule").says(exitDone, "schedule digest @hourly --group ann", "01:00:00")
 		if g, err := r.ScheduleOf(r.Ctx, "digest", "ann"); string(g.Payload) != "news" {
 			t.Errorf("payload %q, %v", g.Payload, err)
 		}
