@@ -66,6 +66,11 @@ func (e *apiError) Error() string {
 	return text
 }
 
+func isNotFound(err error) bool {
+	var refused *apiError
+	return errors.As(err, &refused) && refused.Status == http.StatusNotFound
+}
+
 // connect returns an API to read from: that of a copy of --dir, or else that of the server. Close
 // it after use.
 func (c *command) connect(ctx context.Context) (*api, error) {

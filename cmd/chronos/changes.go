@@ -138,7 +138,11 @@ func (c change) details() (lines []string) {
 	if c.MoreJobs && jobs != "" {
 		jobs += " and others"
 	}
-	for _, d := range [][2]string{{"program", c.Owner}, {"nodes", strings.Join(c.Nodes, ", ")}, {"jobs", jobs}, {"group", c.Group}, {"selected", c.Selection}, {"note", c.Note}} {
+	selected := "selected"
+	if c.Kind == "group.scheduled" && c.Group != "" {
+		selected = "schedule"
+	}
+	for _, d := range [][2]string{{"program", c.Owner}, {"nodes", strings.Join(c.Nodes, ", ")}, {"jobs", jobs}, {"group", c.Group}, {selected, c.Selection}, {"note", c.Note}} {
 		if d[1] != "" {
 			lines = append(lines, d[0]+": "+escapeUnprintable(d[1]))
 		}

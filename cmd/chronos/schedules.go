@@ -15,6 +15,7 @@ import (
 // groupSchedule is what the commands need of the schedule of a group.
 type groupSchedule struct {
 	Group         string    `json:"group"`
+	Schedule      string    `json:"schedule"`
 	InWords       string    `json:"schedule_in_words"`
 	NextDue       time.Time `json:"next_due"`
 	Paused        bool      `json:"paused"`

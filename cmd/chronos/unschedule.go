@@ -36,7 +36,7 @@ have not started. To stop it only for a while, use "chronos pause --group".`,
 			case old == nil: // a mistyped name must not look like a removal
 				return c.say("nothing was removed: group %s of %s has no schedule", strconv.Quote(group), args[0])
 			}
-			return c.say("the schedule of group %s of %s is removed", strconv.Quote(group), args[0])
+			return c.say("the schedule of group %s of %s is removed\n  was: %s", strconv.Quote(group), args[0], old.Schedule)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "the `GROUP`, such as a customer")
