@@ -120,6 +120,7 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 		if err := json.Unmarshal(whole, &j); err != nil {
 			return err
 		}
+		c.warnOfMistypedGroup(ctx, a, j, fmt.Sprint(body["group"]), "so this affects only its triggers")
 		switch {
 		case c.json:
 			err = c.printJSON(whole)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"time"
@@ -88,7 +89,7 @@ func (a *api) openFailures(ctx context.Context, jobID string) ([]run, error) {
 		return nil, err
 	}
 	// If the cluster keeps the payloads of failed triggers, those count even after a later success.
-	failed, err := a.unresolvedFailures(ctx, jobID, cluster.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, url.Values{"job": {jobID}}, cluster.keepsPayloads())
 	if err != nil || len(failed) > 0 {
 		return failed, err
 	}
@@ -107,13 +108,15 @@ const failuresMax = 100
 // level 4.
 func (s status) keepsPayloads() bool { return s.Level >= 4 }
 
-// unresolvedFailures returns the failed runs of a job whose work is still undone, newest first. A
+// unresolvedFailures returns the failed runs of a job or group whose work is still undone, newest first. A
 // later success resolves a failure if both have the same origin, such as the schedule or a trigger.
 // It does not resolve a trigger with a group, or one with its own payload, provided that the scheduler
 // keeps such payloads (keepsPayloads). The schedule of each group is an origin of its own.
-func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
+func (a *api) unresolvedFailures(ctx context.Context, scope url.Values, keepsPayloads bool) (unresolved []run, err error) {
 	var failed []run
-	err = onlyUnrepaired(url.Values{"job": {jobID}, "status": unsuccessful}, func(query url.Values) (err error) {
+	failures := maps.Clone(scope)
+	failures["status"] = unsuccessful
+	err = onlyUnrepaired(failures, func(query url.Values) (err error) {
 		failed, err = a.runs(ctx, query, failuresMax)
 		return err
 	})
@@ -122,7 +125,7 @@ func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayload
 	}
 	lastSuccess := map[string]time.Time{} // by query; zero if there is none
 	for _, failure := range failed {
-		successes := url.Values{"job": {jobID}, "status": {"succeeded"}, "origin": {failure.Origin}}
+		successes := url.Values{"job": {failure.Job}, "status": {"succeeded"}, "origin": {failure.Origin}}
 		if failure.isOfGroupSchedule() {
 			successes.Set("group", failure.Group)
 		} else if (keepsPayloads && failure.HasPayload) || failure.Group != "" {

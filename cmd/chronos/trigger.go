@@ -30,7 +30,7 @@ func (c *command) triggerCommand() *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "trigger JOB", Short: "Run a job now",
-		Long: "Run a job now, outside its schedule.\n\nWith --wait, the exit code is 3 if the run does not succeed.",
+		Long: "Run a job now, outside its schedule. With --group and without --payload-file,\nthe run gets the payload of that group's schedule.\n\nWith --wait, the exit code is 3 if the run does not succeed.",
 		Example: `  chronos trigger nightly-report --wait
   chronos trigger nightly-report --at 22:30 --note "after the import"
   chronos trigger import --payload-file customers.json --key customers-2027-01`,
@@ -53,6 +53,9 @@ func (c *command) triggerCommand() *cobra.Command {
 				return err
 			}
 			defer a.close()
+			if payload == "" && cmd.Flags().Changed("group") {
+				c.warnOfMissingPayload(cmd.Context(), a, args[0], req.Group)
+			}
 			x, err := a.shared.Trigger(cmd.Context(), args[0], req)
 			if err != nil {
 				return a.fromShared(err)

@@ -33,22 +33,35 @@ type finding struct {
 
 // whyCommand explains what a job does.
 func (c *command) whyCommand() *cobra.Command {
-	return &cobra.Command{
+	var group string
+	cmd := &cobra.Command{
 		Use: "why JOB|EXECUTION", Short: "Say why a job does not run, or fails",
 		Example: `  chronos why nightly-report
+  chronos why digest --group customer/4711
   chronos why nightly-report --dir /var/lib/billing/chronos`,
 		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkGroupFlag(cmd, group, nil); err != nil {
+				return err
+			}
+			if group != "" && isExecution(args[0]) {
+				return usageError("--group needs the ID of a job, not of an execution")
+			}
 			a, err := c.connect(cmd.Context())
 			if err != nil {
 				return err
 			}
 			defer a.close()
-			explain := c.explain
-			if isExecution(args[0]) {
-				explain = c.explainRun
+			var found []finding
+			switch {
+			case group != "":
+				found, err = c.explainGroup(cmd.Context(), a, args[0], group)
+				err = explainOlderServer(err)
+			case isExecution(args[0]):
+				found, err = c.explainRun(cmd.Context(), a, args[0])
+			default:
+				found, err = c.explain(cmd.Context(), a, args[0])
 			}
-			found, err := explain(cmd.Context(), a, args[0])
 			if err != nil {
 				return err
 			}
@@ -56,12 +69,15 @@ func (c *command) whyCommand() *cobra.Command {
 				jobID, _, _ := strings.Cut(args[0], ":")
 				return c.printJSON(struct {
 					Job      string    `json:"job"`
+					Group    string    `json:"group,omitempty"`
 					Findings []finding `json:"findings"`
-				}{jobID, found})
+				}{jobID, group, found})
 			}
 			return c.printFindings(found)
 		},
 	}
+	cmd.Flags().StringVar(&group, "group", "", "only about this `GROUP`, such as a customer")
+	return cmd
 }
 
 // printFindings prints each finding with its details and its advice.
@@ -97,15 +113,16 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err := a.get(ctx, jobPath(id, ""), &j); err != nil {
 		return nil, err
 	}
-	newest, err := a.runs(ctx, url.Values{"job": {id}}, 1)
+	scope := url.Values{"job": {id}}
+	newest, err := a.runs(ctx, scope, 1)
 	if err != nil {
 		return nil, err
 	}
-	unfinished, err := a.typicalUnfinished(ctx, id)
+	unfinished, err := a.typicalUnfinished(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
-	failed, err := a.unresolvedFailures(ctx, id, cluster.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, scope, cluster.keepsPayloads())
 	if err != nil {
 		return nil, err
 	}
@@ -173,18 +190,18 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 	return e.findings, err
 }
 
-// typicalUnfinished returns a few unfinished runs of a job: running ones, and then one for each thing that the
+// typicalUnfinished returns a few unfinished runs of a job or group: running ones, and then one for each thing that the
 // newest pending ones wait for. It leaves out triggers that only wait for their time.
-func (a *api) typicalUnfinished(ctx context.Context, jobID string) ([]run, error) {
+func (a *api) typicalUnfinished(ctx context.Context, scope url.Values) ([]run, error) {
 	const runningShown, pendingRead = 3, 100
-	out, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"running"}}, runningShown)
+	out, err := a.runs(ctx, with(scope, "status", "running"), runningShown)
 	if err != nil {
 		return nil, err
 	}
-	pending, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"pending"}}, pendingRead)
+	pending, err := a.runs(ctx, with(scope, "status", "pending"), pendingRead)
 	if err == nil && len(pending) == pendingRead && slices.ContainsFunc(pending, func(x run) bool { return x.Sleeping }) {
 		var retrying []run // a run that fails after its sleep is older than the sleeping runs, which hide it
-		retrying, err = a.runs(ctx, url.Values{"job": {jobID}, "stage": {"retrying"}}, 1)
+		retrying, err = a.runs(ctx, with(scope, "stage", "retrying"), 1)
 		pending = append(pending, retrying...)
 	}
 	seen := map[string]bool{}
@@ -213,8 +230,9 @@ func (a *api) runs(ctx context.Context, query url.Values, limit int) (out []run,
 type explanation struct {
 	command        *command
 	job            job
-	programStopped bool // no program is running
-	blocked        bool // something keeps the job from running
+	group          string // set if the question is about one group
+	programStopped bool   // no program is running
+	blocked        bool   // something keeps the job from running
 	findings       []finding
 }
 
@@ -305,6 +323,9 @@ func (e *explanation) aboutPause() {
 		return
 	}
 	text := "It is paused since " + e.command.formatTime(state.PausedAt)
+	if e.group != "" {
+		text = "The whole job is paused since " + e.command.formatTime(state.PausedAt)
+	}
 	if state.PausedBy != "" {
 		text += " by " + state.PausedBy
 	}
@@ -328,6 +349,9 @@ func (e *explanation) aboutUnfinished(x run) {
 	retryAdvice := noAdvice
 	if x.awaitsRetry() && !e.programStopped {
 		retryAdvice = "if the cause is gone, end the wait: chronos retry " + e.job.ID + " --all"
+		if e.group != "" {
+			retryAdvice = "if the cause is gone, end the wait: " + groupCommand("retry", e.job.ID, e.group) + " --all"
+		}
 	}
 	switch {
 	case e.programStopped && wasInterrupted(x):

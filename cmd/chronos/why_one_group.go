@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"net/url"
+	"slices"
+)
+
+// explainGroup is explain for one group of a job, such as a customer. It leaves out the troubles of other groups.
+func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([]finding, error) {
+	var cluster status
+	if err := a.get(ctx, "/cluster", &cluster); err != nil {
+		return nil, err
+	}
+	e := &explanation{command: c, group: group, programStopped: a.programStopped}
+	if err := a.get(ctx, jobPath(id, ""), &e.job); err != nil {
+		return nil, err
+	}
+	g, err := a.readGroup(ctx, e.job, group, cluster.keepsPayloads())
+	if err != nil {
+		return nil, err
+	}
+	e.aboutScheduler(cluster)
+	if e.job.State.Retiring {
+		e.aboutSchedule(false)
+	}
+	e.aboutScheduleOfGroup(g)
+	e.aboutPause()
+	if e.job.State.PausedGroups > 0 {
+		pauses := a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
+		if err := eachItem(pauses, e.aboutPausedGroup); err != nil {
+			return nil, err
+		}
+	}
+	for _, x := range g.unfinished {
+		e.aboutUnfinished(x)
+		added := &e.findings[len(e.findings)-1]
+		if added.Steps, err = a.stepsOf(ctx, x); err != nil {
+			return nil, err
+		}
+		if err := e.aboutLineOfRun(ctx, a, x); err != nil {
+			return nil, err
+		}
+	}
+	e.aboutShortages(cluster, len(g.unfinished) > 0)
+	e.aboutHandler(cluster)
+	e.aboutLast(g.newest)
+	if err := e.aboutFailuresOfGroup(ctx, a, g); err != nil {
+		return nil, err
+	}
+	if g.schedule != nil {
+		e.job = job{ID: id} // the job's own due times say nothing about the group
+		e.job.State.NextDue = g.schedule.NextDue
+		e.aboutNext(len(g.unfinished)+len(g.failed) > 0)
+	}
+	return e.findings, nil
+}
+
+// groupState is what "chronos why" reads about one group.
+type groupState struct {
+	name                       string
+	schedule                   *groupSchedule // nil if it has none
+	newest, unfinished, failed []run
+}
+
+func (a *api) readGroup(ctx context.Context, j job, group string, keepsPayloads bool) (g groupState, err error) {
+	g.name = group
+	if j.State.Schedules > 0 { // without sync, which needs a leader
+		if err := a.get(ctx, schedulePath(j.ID, group), &g.schedule); err != nil && !isNotFound(err) {
+			return g, err
+		}
+	}
+	scope := url.Values{"job": {j.ID}, "group": {group}}
+	if g.newest, err = a.runs(ctx, scope, 1); err != nil {
+		return g, err
+	}
+	g.unfinished, err = a.typicalUnfinished(ctx, scope)
+	if err == nil && len(g.unfinished) == 0 { // a trigger may wait for its time
+		g.unfinished, err = a.runs(ctx, with(scope, "status", "pending"), 1)
+	}
+	if err != nil {
+		return g, err
+	}
+	g.failed, err = a.unresolvedFailures(ctx, scope, keepsPayloads)
+	return g, err
+}
+
+// aboutScheduleOfGroup says when a group runs, and whether its last run has succeeded.
+func (e *explanation) aboutScheduleOfGroup(g groupState) {
+	s := g.schedule
+	switch {
+	case s == nil && len(g.newest) == 0:
+		advice := "check the name: chronos runs " + e.job.ID
+		if e.job.State.Schedules > 0 {
+			advice = "check the name: chronos schedules " + e.job.ID
+		}
+		e.addFinding("unknown-group", advice, "Group %q has no schedule and no runs in %s.", g.name, e.job.ID)
+	case s == nil:
+		e.addFinding("no-schedule", noAdvice, "Group %q has no schedule: it runs only when it is triggered.", g.name)
+	case s.NextDue.IsZero() && !s.Paused && len(g.unfinished) == 0:
+		e.addBlocker("exhausted", noAdvice, "The schedule of group %q has no further due time: %s", g.name, sentence(s.InWords))
+	default:
+		e.addFinding("group-schedule", noAdvice, "Group %q has its own schedule: %s", g.name, sentence(s.InWords))
+	}
+	if len(g.newest) > 0 && slices.Contains([]string{"succeeded", "canceled", "terminated"}, g.newest[0].Status) {
+		x := g.newest[0]
+		e.addFinding(x.Status, noAdvice, "Its newest run ended at %s: %s", e.command.formatTime(x.EndedAt), sentence(outcomeText(x)))
+	}
+}
+
+// aboutFailuresOfGroup names the run to redrive by its ID, because the job's newest failure may be another group's.
+func (e *explanation) aboutFailuresOfGroup(ctx context.Context, a *api, g groupState) error {
+	if len(g.failed) == 0 {
+		return nil
+	}
+	id := g.failed[0].ID
+	if !slices.ContainsFunc(e.findings, func(f finding) bool { return f.Execution == id }) {
+		found, err := e.command.explainRun(ctx, a, id)
+		if err != nil {
+			return err
+		}
+		e.findings = append(e.findings, found...)
+	}
+	if len(g.failed) > 1 {
+		e.addFinding("failed-before", groupCommand("runs", e.job.ID, g.name)+" --failed --verbose", "It has earlier failures that did not run again.")
+	}
+	return nil
+}
