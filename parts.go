@@ -61,6 +61,7 @@ func (s *Scheduler) fillBridge() {
 	}
 	b.BackupOwnState = s.backupOwnState
 	b.Reschedule = s.reschedule
+	b.CountLateRuns = s.countLateRuns
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store
 	}

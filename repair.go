@@ -113,6 +113,15 @@ func (s *Scheduler) makeUpAll(ctx context.Context, c *commit.Call, q Query, foun
 	return repair.Count, err
 }
 
+// countLateRuns is bridge.Bridge.CountLateRuns.
+func (s *Scheduler) countLateRuns(id string, from, to time.Time) (n int, err error) {
+	err = s.view(func(r *store.Reader) (err error) {
+		n, err = makeup.CountRuns(r, &s.schedules, id, period(from, to))
+		return err
+	})
+	return n, err
+}
+
 // RetryNow starts the next attempts of executions without their delay. It applies to the executions that the query
 // selects when the call begins, if they wait after a failure, a lost attempt or RetryAfter. It does not end a Sleep. It
 // returns how many executions it has changed, even if it fails partway.
