@@ -45,13 +45,13 @@ var aimedBodies = map[string][]string{
 		`{"definition": {"handler": "shared", "concurrency": {"key": "of-billing"}}}`,
 		`{"definition": {"handler": "shared", "schedule": "@yearly", "overlap": "allow_all"}}`,
 	},
-	"rollbackJob":      {`!{"version": 1}`, `!{"version": 2}`, `!{"version": 3}`, `{"version": 4}`},
-	"pauseJob":         {`{"hold_all": true}`},
-	"pauseGroup":       {`{"group": "g", "note": "n"}`},
-	"resumeGroup":      {`{"group": "g"}`},
-	"eraseGroup":       {`{"group": "h"}`},
-	"cancelGroup":      {`{"group": "h"}`},
-	"countUnfinished":  nil,
+	"rollbackJob":     {`!{"version": 1}`, `!{"version": 2}`, `!{"version": 3}`, `{"version": 4}`},
+	"pauseJob":        {`{"hold_all": true}`},
+	"pauseGroup":      {`{"group": "g", "note": "n"}`},
+	"resumeGroup":     {`{"group": "g"}`},
+	"eraseGroup":      {`{"group": "h"}`},
+	"cancelGroup":     {`{"group": "h"}`},
+	"countUnfinished": nil, "countNeverRan": nil,
 	"listSchedules":    nil,
 	"getSchedule":      nil,
 	"scheduleGroup":    {`{"group": "g", "schedule": "@yearly"}`},
@@ -87,6 +87,7 @@ var aimedParams = map[string][]string{
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "dismissed": {"false"}, "awaits_retry": {"true"},
 
 	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
+	"never_ran": {"true"}, "owed": {"true"}, "wanted": {"true"},
 }
 
 // team is a scheduler with the caller's job among others.

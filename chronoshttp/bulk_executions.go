@@ -10,7 +10,7 @@ import (
 
 // changedJSON is the answer to a call for many executions.
 type changedJSON struct {
-	Count int `json:"count" doc:"how many executions the call has changed"`
+	Count int `json:"count" doc:"how many executions the call has changed; a redrive counts each due time of a range, and a dismissal counts the range once"`
 }
 
 func cancelExecutions(c *call) error {

@@ -126,7 +126,7 @@ func listErrorGroups(c *call) error {
 	if err != nil {
 		return err
 	}
-	if len(q.Status) == 0 && q.Stage == "" {
+	if len(q.Status) == 0 && q.Stage == "" && !q.NeverRan {
 		q.Stage = chronos.StageFailed
 	}
 	bound = min(bound, c.h.limits.grouped)

@@ -35,12 +35,21 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
 		return q, err
 	}
+	if narrowing.Owed, err = c.isTrue(paramOwed.name); err != nil {
+		return q, err
+	}
+	if narrowing.Wanted, err = c.isTrue(paramWanted.name); err != nil {
+		return q, err
+	}
 	if narrowing.Phase, err = c.phase(); err != nil {
 		return q, err
 	}
 	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing = narrowing })
 	q = chronos.Query{Job: c.param("job"), Kind: c.param("kind"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
 	q.Error = c.param("error")
+	if q.NeverRan, err = c.isTrue(paramNeverRan.name); err != nil {
+		return q, err
+	}
 	switch q.Origin {
 	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
 	default:

@@ -6,12 +6,15 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
+
+var paramFindingsOfJob = param{name: "job", kind: "string", doc: "as if there were no other jobs: it then has its own finding where it shares one with others"}
 
 var findingRoutes = []route{{
 	method: "GET", path: base + "/findings", action: ActionRead, name: "listFindings",
 	doc:    "List what needs a person, most urgent first: about the nodes, and about the jobs that the caller may read",
-	status: http.StatusOK, result: findingsJSON{}, run: listFindings, query: []param{paramSync},
+	status: http.StatusOK, result: findingsJSON{}, run: listFindings, query: []param{paramFindingsOfJob, paramSync},
 }}
 
 // findingsJSON is the verdict of the answering node.
@@ -54,6 +57,10 @@ func listFindings(c *call) error {
 // readableFindings returns the findings that the caller may see. It asks without a filter if it can, because any
 // filter hides the findings about whole kinds. An Authorize that only refuses certain jobs allows AllJobs, too.
 func (c *call) readableFindings() ([]chronos.Finding, error) {
+	if only := c.param(paramFindingsOfJob.name); only != "" { // Authorize has allowed this job
+		isOnly := func(job string) (bool, error) { return job == only, nil }
+		return c.sched().Findings(bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Jobs = isOnly }))
+	}
 	if c.canRead(AllJobs) {
 		found, err := c.sched().Findings(c.ctx)
 		isHidden := func(f chronos.Finding) bool { return f.Subject.Job != "" && !c.canRead(f.Subject.Job) }

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -26,15 +27,9 @@ func pauseGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	return c.sendJobAfter(c.sched().PauseGroup(c.ctx, c.id, body.Group, body.Note))
-}
-
-func resumeGroup(c *call) error {
-	var body groupJSON
-	if err := c.readBody(&body); err != nil {
-		return err
-	}
-	return c.sendJobAfter(c.sched().ResumeGroup(c.ctx, c.id, body.Group))
+	// A pause without an actor counts as the program's own, so nothing would report or repair its due times.
+	ctx := chronos.WithActor(c.ctx, cmp.Or(c.actor, "anonymous"))
+	return c.sendJobAfter(c.sched().PauseGroup(ctx, c.id, body.Group, body.Note))
 }
 
 func cancelGroup(c *call) error {

@@ -15,6 +15,8 @@ type jobJSON struct {
 	InWords    string         `json:"schedule_in_words,omitempty" doc:"when the job is due, in plain English"`
 	Definition definitionJSON `json:"definition" doc:"what the job is"`
 	State      stateJSON      `json:"state" doc:"how it stands"`
+
+	Skipped *skippedJSON `json:"skipped,omitempty" doc:"in the answer to a resume: what the pause has skipped. To run it, pass its times, the job and the group to executions:redrive, with never_ran=true and status=skipped"`
 }
 
 // putJSON is the body of a put.

@@ -177,7 +177,10 @@ func getJob(c *call) error {
 }
 
 // sendJob answers with a job, and with its version as the ETag.
-func (c *call) sendJob(j chronos.Job) error {
+func (c *call) sendJob(j chronos.Job) error { return c.sendJobWith(j, nil) }
+
+// sendJobWith is sendJob with what a pause has skipped, which may be nil.
+func (c *call) sendJobWith(j chronos.Job, skipped *skippedJSON) error {
 	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
@@ -189,6 +192,7 @@ func (c *call) sendJob(j chronos.Job) error {
 	if err != nil {
 		return err
 	}
+	shown.Skipped = skipped
 	return c.send(shown)
 }
 
@@ -356,8 +360,6 @@ func skipRun(c *call) error {
 	}
 	return c.sendJobAfter(c.sched().SkipRun(c.ctx, c.id, body.Due))
 }
-
-func resumeJob(c *call) error { return c.sendJobAfter(c.sched().Resume(c.ctx, c.id)) }
 
 // sendJobAfter answers with the job as it is after a call.
 func (c *call) sendJobAfter(err error) error {

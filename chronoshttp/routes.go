@@ -46,7 +46,7 @@ var (
 		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
-		paramAwaitsRetry, paramPhase,
+		paramAwaitsRetry, paramPhase, paramNeverRan, paramOwed, paramWanted,
 		{name: "dismissed", kind: "boolean", doc: "only those that somebody has dismissed, or only the others, which is the default of executions:redrive"},
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{paramNewest, paramNote})
@@ -205,6 +205,10 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: unfinishedJSON{}, run: countUnfinished, query: slices.Concat(paramsOfExecutions, []param{paramNewest, paramSync}),
 	},
 	{
+		method: "GET", path: base + "/executions:never-ran", action: ActionRead, name: "countNeverRan", doc: "Count what executions:redrive runs with never_ran=true and the same parameters",
+		status: http.StatusOK, result: neverRanJSON{}, run: countNeverRan, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+	},
+	{
 		method: "GET", path: base + "/executions:errors", action: ActionRead, name: "listErrorGroups", doc: "Group executions by their errors; by default those in the stage failed",
 		status: http.StatusOK, result: errorGroupsJSON{}, run: listErrorGroups, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramLimit, paramSync}),
 	},
@@ -254,7 +258,7 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: executionJSON{}, run: terminateExecution,
 	},
 	{
-		method: "POST", path: base + "/executions/{id}:redrive", action: ActionRedrive, name: "redriveExecution", doc: "Give an execution that ended without success a new round of attempts",
+		method: "POST", path: base + "/executions/{id}:redrive", action: ActionRedrive, name: "redriveExecution", doc: "Give an execution that ended without success a new round of attempts, or run the due times of a record that never ran; the answer is then the first of them",
 		body: redriveJSON{}, empty: true, status: http.StatusOK, result: executionJSON{}, run: redriveExecution,
 	},
 	{

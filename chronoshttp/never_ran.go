@@ -1,0 +1,73 @@
+package chronoshttp
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
+)
+
+var (
+	paramNeverRan = param{name: "never_ran", kind: "boolean", doc: "true: only due times, and runs after other jobs, that were skipped, missed or dropped; executions:redrive runs them only with it"}
+	paramOwed     = param{name: "owed", kind: "boolean", doc: "true: only what a finding counts: no later run has made up for it"}
+	paramWanted   = param{name: "wanted", kind: "boolean", doc: "true: not what was left out on purpose, is backfilled, or belongs to a removed schedule; executions:redrive always adds this"}
+)
+
+// neverRanJSON counts work that never ran.
+type neverRanJSON struct {
+	Count       int       `json:"count" doc:"how many runs a redrive makes, unless max_runs stops it: one for each due time"`
+	IsFloor     bool      `json:"count_is_floor,omitempty" doc:"there may be more: counting has stopped after up_to records"`
+	InCutRanges int       `json:"in_cut_ranges" doc:"how many of them are in ranges that reach beyond from or to, which executions:dismiss leaves"`
+	Records     int       `json:"records" doc:"how many records have the others"`
+	At          time.Time `json:"at" doc:"when counting began"`
+}
+
+func countNeverRan(c *call) error {
+	q, bound, err := c.boundedQuery()
+	if err != nil {
+		return err
+	}
+	out, err := c.countLateRuns(q, bound)
+	if err != nil {
+		return err
+	}
+	return c.send(out)
+}
+
+// countLateRuns is the dry run of RedriveAll with Query.NeverRan. It counts up to bound records.
+func (c *call) countLateRuns(q chronos.Query, bound int) (neverRanJSON, error) {
+	out := neverRanJSON{At: time.Now().UTC()}
+	q.NeverRan = true
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) {
+		s.Narrowing.Wanted = true
+		s.Narrowing.Dismissed = cmp.Or(s.Narrowing.Dismissed, new(bool))
+	})
+	read := 0
+	for x, err := range c.sched().Executions(ctx, q) {
+		if err != nil {
+			return out, err
+		}
+		if !c.canRead(x.Job) {
+			continue
+		}
+		if read == bound {
+			out.IsFloor = true
+			break
+		}
+		read++
+		runs := 1
+		if x.Count > 1 || x.Parents > 1 {
+			if runs, err = bridge.Of(c.sched()).CountLateRuns(x.ID, q.From, q.To); err != nil {
+				return out, err
+			}
+		}
+		out.Count += runs
+		if x.Due.Before(q.From) || (!q.To.IsZero() && x.RangeTo.After(q.To)) {
+			out.InCutRanges += runs
+		} else {
+			out.Records++
+		}
+	}
+	return out, nil
+}

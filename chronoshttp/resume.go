@@ -1,0 +1,100 @@
+package chronoshttp
+
+import (
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
+)
+
+// skippedJSON counts and selects what one pause has skipped. It selects by due times, because pauses without a run
+// between them share a record.
+type skippedJSON struct {
+	Count     int       `json:"count" doc:"how many runs"`
+	IsFloor   bool      `json:"count_is_floor,omitempty" doc:"there may be more"`
+	From      time.Time `json:"from" doc:"they were due at this time or later"`
+	To        time.Time `json:"to" doc:"and at this time or earlier"`
+	EndedFrom time.Time `json:"ended_from,omitzero" doc:"when the pause began, if that is after from"`
+}
+
+func resumeJob(c *call) error {
+	before, err := c.sched().Get(c.ctx, c.id)
+	if err != nil && !errors.Is(err, chronos.ErrNotFound) { // this node may be behind, so Resume decides
+		return err
+	}
+	if err := c.sched().Resume(c.ctx, c.id); err != nil {
+		return err
+	}
+	return c.sendResumed("", before.State.PausedAt)
+}
+
+func resumeGroup(c *call) error {
+	var body groupJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	pausedAt, err := c.groupPausedAt(body.Group)
+	if err != nil {
+		return err
+	}
+	if err := c.sched().ResumeGroup(c.ctx, c.id, body.Group); err != nil {
+		return err
+	}
+	return c.sendResumed(body.Group, pausedAt)
+}
+
+// groupPausedAt returns when the pause of a group began, or the zero time if it has none.
+func (c *call) groupPausedAt(group string) (time.Time, error) {
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = group })
+	for g, err := range c.sched().PausedGroups(ctx, c.id) {
+		if err != nil || g.Group == group {
+			return g.PausedAt, err
+		}
+		if g.Group > group {
+			break
+		}
+	}
+	return time.Time{}, nil
+}
+
+// sendResumed answers with the job, and with what a pause has skipped. pausedAt is zero if there was no pause.
+func (c *call) sendResumed(group string, pausedAt time.Time) error {
+	if pausedAt.IsZero() {
+		return getJob(c)
+	}
+	skipped, err := c.skippedSince(group, pausedAt)
+	if err != nil {
+		return err
+	}
+	j, err := c.sched().Get(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	return c.sendJobWith(j, skipped)
+}
+
+// skippedSince returns what a pause that has just ended has skipped, nil if a bulk redrive would run nothing.
+func (c *call) skippedSince(group string, pausedAt time.Time) (*skippedJSON, error) {
+	out := &skippedJSON{From: pausedAt, To: time.Now().UTC()}
+	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: pausedAt}
+	// A pause also skips the due times that were late when it began, such as those between a backup and its restore.
+	for x, err := range c.sched().Executions(c.ctx, q) {
+		if err != nil {
+			return nil, err
+		}
+		if x.Reason == chronos.ReasonPaused && !x.CreatedAt.Before(pausedAt) && x.Due.Before(out.From) {
+			out.From = x.Due
+			out.EndedFrom = pausedAt
+		}
+	}
+	q.From = out.From
+	q.To = out.To
+	n, err := c.countLateRuns(q, defaultBound)
+	if err != nil || n.Count == 0 {
+		return nil, err
+	}
+	out.Count = n.Count
+	out.IsFloor = n.IsFloor
+	return out, nil
+}
