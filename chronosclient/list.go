@@ -15,6 +15,8 @@ type Query struct {
 	Group, Key string   // of the TriggerRequest
 	Status     []Status // one of these
 	Origin     string   // as in Execution.Origin
+	// NeverRan selects the due times, and the runs after other jobs, that were skipped, missed or dropped.
+	NeverRan bool
 	// From and To limit Execution.Due; both are inclusive.
 	From, To time.Time
 	// EndedFrom and EndedTo limit Execution.EndedAt; both are inclusive. Either leaves out unfinished executions.
@@ -41,6 +43,9 @@ func (q Query) values() url.Values {
 		if !t.IsZero() {
 			v.Set(name, t.UTC().Format(time.RFC3339Nano))
 		}
+	}
+	if q.NeverRan {
+		v.Set("never_ran", "true")
 	}
 	for _, status := range q.Status {
 		v.Add("status", string(status))

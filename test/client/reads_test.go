@@ -25,7 +25,7 @@ func TestExecutionsAreListedInPages(t *testing.T) {
 			450: {{From: between}},
 			225: {{Group: "a+b&1"}, {Limit: 225}},
 			1:   {{Key: "first"}, {To: between}, {EndedTo: between}, {Status: []chronosclient.Status{"succeeded", "failed"}}},
-			0:   {{Job: "other"}, {Origin: "schedule"}, {EndedFrom: between}},
+			0:   {{Job: "other"}, {Origin: "schedule"}, {NeverRan: true}, {EndedFrom: between}},
 		} {
 			for _, q := range queries {
 				seen := map[string]bool{}
