@@ -2,17 +2,18 @@
 
 import { ask, toast } from './dialog.js';
 import { may, post, query } from './api.js';
-import { absolute, failures, h, path, plural } from './dom.js';
+import { absolute, executionHref, failures, h, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
 import { newKey } from './item.js';
 import { declaredNotice } from './job_actions.js';
 import { moveButton } from './move.js';
+import { showSkipped } from './skipped.js';
 
 const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 
 const consequences = {
   pause: 'Nothing starts by schedule until you resume it, and reminders, grouped items and the triggers of a job with Parallel wait. Running executions continue.',
-  resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped.',
+  resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped, and you can run them afterwards.',
 };
 
 export async function trigger(job) {
@@ -47,6 +48,7 @@ export async function resume(job) {
     act: () => post(`/jobs/${path(job.id)}:resume`),
   });
   if (done) toast(`Resumed ${job.id}`);
+  if (done) showSkipped([done]);
   return done;
 }
 
@@ -77,6 +79,7 @@ export async function actOnAll(action, ids) {
   const left = new Map(ids.map((id) => [id, newKey()]));
   const names = ids.slice(0, 10).join(', ') + (ids.length > 10 ? ` and ${ids.length - 10} others` : '');
   let skipped = 0;
+  const resumed = [];
   const done = await ask({
     title: `${verb} ${plural(ids.length, 'job')}?`, text: [names, text], confirm: `${verb} ${plural(ids.length, 'job')}`, fields,
     act: async (v) => {
@@ -87,6 +90,7 @@ export async function actOnAll(action, ids) {
           try {
             const answer = await send(id, v, key);
             if (answer?.status === 'skipped') skipped++;
+            if (action === 'resume') resumed.push(answer);
             left.delete(id);
           } catch (error) {
             problems.push(`${id}: ${error.detail || error.message}`);
@@ -102,6 +106,7 @@ export async function actOnAll(action, ids) {
     },
   });
   if (done) toast(`${past} ${plural(ids.length, 'job')}${skipped ? `; ${skipped} skipped, because they still run` : ''}`, skipped ? 'warn' : 'good');
+  showSkipped(resumed);
   return done;
 }
 
@@ -133,14 +138,23 @@ const ends = {
   retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now', 'Due now:'],
 };
 
+const isLeftOut = (x) => ['skipped', 'missed', 'dropped'].includes(x.status);
+const neverRan = (x) => isLeftOut(x) && x.origin !== 'trigger';
+
+// lateRun is like an entry of ends, for the redrive of a record that never ran.
+const lateRun = (x) => (x.origin === 'follow'
+  ? [`Run the job for ${plural(x.parents ?? 1, 'result')} now?`, 'It gets the results that it has left out.', 'Run now', 'Started:']
+  : [`Run ${plural(x.count, 'due time')} now?`, 'Each runs once with its original due time, and waits while its job is busy.', 'Run now', 'Started:']);
+
 // end asks for a confirmation, and then acts on one execution. remark is a further text for the dialog.
 export async function end(x, how, remark) {
-  const [title, text, confirm, said, dismiss] = ends[how];
+  const [title, text, confirm, said, dismiss] = how === 'redrive' && neverRan(x) ? lateRun(x) : ends[how];
   const fields = how === 'redrive' && x.has_checkpoint ? [{ name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint or steps' }] : [];
   const act = (v) => post(`/executions/${path(x.id)}:${how}`, v.over ? { start_over: true } : undefined);
   const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
   const done = await ask({ title, text: [x.id, text, remark, replaced].filter(Boolean), confirm, dismiss, danger: replaced || ['cancel', 'terminate'].includes(how), fields, act });
   if (done) toast(`${said} ${x.id}`);
+  if (done && done.id !== x.id && location.hash === executionHref(x.id)) location.replace(executionHref(done.id)); // its record may be gone
   return done;
 }
 
@@ -179,9 +193,9 @@ export function executionButtons(x, after) {
   if (!x.final) {
     return h('span', { class: 'buttons' }, awaitsRetry(x) && button('redrive', 'Retry now', run('retry'), name('Retry now')), moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
-  const requested = x.origin === 'trigger' || (x.origin === 'follow' && x.reason === 'restore'); // can run again even if it never ran
-  const canRun = requested ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status);
-  const isLoss = [...failures, 'missed', 'dropped'].includes(x.status) || (requested && x.status === 'skipped');
-  const buttons = [canRun && button('redrive', 'Run again', run('redrive'), name('Run again')), isLoss && !x.dismissed && button('redrive', 'Dismiss', run('dismiss'), name('Dismiss'))].filter(Boolean);
+  const canRun = x.status !== 'succeeded' && x.reason !== 'depth';
+  const isLoss = failures.includes(x.status) || isLeftOut(x);
+  const verb = neverRan(x) ? 'Run now' : 'Run again';
+  const buttons = [canRun && button('redrive', verb, run('redrive'), name(verb)), isLoss && !x.dismissed && button('redrive', 'Dismiss', run('dismiss'), name('Dismiss'))].filter(Boolean);
   return buttons.length ? h('span', { class: 'buttons' }, buttons) : null;
 }

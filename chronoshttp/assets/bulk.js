@@ -11,9 +11,9 @@ const callsAtOnce = 4; // leaves the browser connections for the page
 
 const actions = {
   redrive: {
-    question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to', only: { replaced: false },
-    text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy. Those that a newer trigger has replaced are left out.',
-    rest: 'they have changed meanwhile, or cannot run again, like skipped due times and executions of a deleted job', none: 'None of them is left, apart from any that newer triggers have replaced.',
+    question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to', only: { replaced: false, wanted: true },
+    text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy. Those that a newer trigger has replaced are left out, and so are those of a removed schedule.',
+    rest: 'they have changed meanwhile, or cannot run again, like executions of a deleted job; due times need the filter “never ran”', none: 'None of them is left, apart from any that newer triggers have replaced. An execution of a removed schedule runs only by its own button.',
   },
   dismiss: {
     question: (what) => `Dismiss ${what}?`, doing: 'Dismissing', done: 'Dismissed', bound: 'ended_to', only: { dismissed: false },
@@ -32,7 +32,27 @@ const actions = {
   },
 };
 
-const countOf = async (selection) => (await get(`/executions:counts${query({ ...selection, up_to: upTo })}`))[selection.stage].count;
+// ofDueTimes has what differs for work that never ran. Both actions select the same records.
+const wanted = { wanted: true, dismissed: false };
+const leftOut = 'Those that were dismissed, backfilled or skipped on purpose are left out, and so are those of a removed schedule.';
+const ofDueTimes = {
+  redrive: {
+    question: (what) => `Run ${what} now?`, doing: 'Starting', done: 'Started', only: wanted, none: `None of them is left. ${leftOut}`,
+    text: `Each runs once with its original due time, oldest first, and waits while its job is busy. ${leftOut}`, rest: 'they have changed meanwhile, or their schedule has reached MaxRuns',
+  },
+  dismiss: { only: wanted, none: `None of them is left. ${leftOut} A range of due times is dismissed only as a whole.` },
+};
+const howOf = (action, selection) => ({ ...actions[action], unit: 'execution', ...(selection.never_ran && { ...ofDueTimes[action], unit: 'due time' }) });
+
+async function countOf(selection, action) {
+  const params = query({ ...selection, up_to: upTo });
+  if (!selection.never_ran) return (await get(`/executions:counts${params}`))[selection.stage].count;
+  const n = await get(`/executions:never-ran${params}`);
+  return action === 'dismiss' ? n.count - n.in_cut_ranges : n.count;
+}
+
+// isMixed reports whether a selection may have executions that the call leaves, or that the user does not expect.
+const isMixed = (selection) => selection.stage === 'other' && !selection.never_ran && !(selection.owed && selection.origin);
 
 // frozen returns a selection that nothing joins any more, so that the call changes only what the question has counted.
 async function frozen(selection, bound) {
@@ -65,7 +85,7 @@ async function cancelEach(ids, changed) {
 const were = (n) => plural(n, 'of them was', 'of them were');
 
 async function warningsOf(selection) {
-  if (selection.stage === 'other') return ['Executions that somebody has canceled run, too. Due times that were skipped or missed need a backfill.'];
+  if (isMixed(selection)) return ['Executions that somebody has canceled run, too. Due times that were skipped or missed run only with the filter “never ran”.'];
   const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
   return lost > 0 ? [`${were(lost)} lost, and may have done the work already.`] : [];
 }
@@ -87,19 +107,19 @@ export function bulkBar(after) {
   let busy = false;
 
   async function confirmAndRun({ action, selection: open, noun, words }) {
-    const how = actions[action];
+    const how = howOf(action, open);
     const selection = await frozen({ ...open, ...how.only }, how.bound);
     const listed = action === 'cancel' && await listOf(selection);
     const ids = listed && listed.items.map((x) => x.id);
     const phases = action === 'cancel' && !ids && await readPhases(selection);
-    const [total, warnings] = await Promise.all([ids ? ids.length : phases ? phases.count : countOf(selection), action === 'redrive' ? warningsOf(selection) : []]);
+    const [total, warnings] = await Promise.all([ids ? ids.length : phases ? phases.count : countOf(selection, action), action === 'redrive' ? warningsOf(selection) : []]);
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
-    const dismissed = action === 'redrive' ? await countOf({ ...selection, dismissed: true }) : 0;
+    const dismissed = action === 'redrive' && selection.dismissed !== false ? await countOf({ ...selection, dismissed: true }) : 0;
     if (dismissed > 0) warnings.push(`${were(dismissed)} dismissed.`);
-    const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
+    const question = (name) => how.question(`${isMixed(selection) ? 'up to ' : ''}${plural(total, name)}`);
     const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
-      title: question(noun), text: [which, how.text, ...warnings, phases && h('strong', null, phasesText(phases))].filter(Boolean), confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close',
+      title: question(noun), text: [which, how.text, ...warnings, phases && h('strong', null, phasesText(phases))].filter(Boolean), confirm: question(how.unit).slice(0, -1), danger: how.danger, dismiss: 'Close',
       choices: phases ? cancelChoices(phases) : redriveChoices(total, dismissed), fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
     if (!yes) return;
@@ -109,14 +129,15 @@ export function bulkBar(after) {
 
   // run changes total executions, by their IDs if there are any, and says how that has ended.
   async function run(action, selection, { ids, total, note }) {
-    const how = actions[action];
+    const how = howOf(action, selection);
     const soFar = { count: 0 };
-    const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection)));
+    const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection, action)));
     const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note })}`)).finally(stop);
+    if (action === 'dismiss' && selection.never_ran) changed.count = total - await countOf(selection, action); // the server counts a range once
     if (node.isConnected) await after(); // the list must not contradict the message
-    const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
+    const text = `${how.done}: ${count(changed.count)} of ${plural(total, how.unit)}.`;
     if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);
-    else say('good', text, action === 'redrive' && ' Any that fail again come back to “Failed”.');
+    else say('good', text, action === 'redrive' && ' Any that fail are listed under “Failed”.');
     if (!node.isConnected) toast(text);
   }
 

@@ -1,6 +1,6 @@
 // Executions of all jobs: how many are in which stage, why they have failed, and what to do about them.
 
-import { complainIn, count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
+import { absolute, complainIn, count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
 import { pageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { trueCounts } from './true_counts.js';
@@ -22,7 +22,9 @@ const unfinished = (stage) => ['waiting', 'running', 'retrying'].includes(stage)
 const hour = 3_600_000;
 const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 'in the last 24 hours', 24 * hour], ['7d', 'in the last 7 days', 168 * hour], ['between', 'between two times']];
 
-const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text'];
+// ofLinks has the filters without a field, which the links of findings and resumes set.
+const ofLinks = { origin: '', due_from: '', due_to: '', since: '' };
+const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text', 'never_ran', 'owed', ...Object.keys(ofLinks)];
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
@@ -31,7 +33,9 @@ function fromAddress() {
   if (!stages.some(([stage]) => stage === f.stage)) f.stage = '';
   if (!periods.some(([period]) => period === f.ended)) f.ended = '';
   if (!statusesOf(f.stage).includes(f.status)) f.status = '';
-  for (const bound of ['from', 'to']) if (!instant(f[bound])) f[bound] = ''; // or a question would name a bound that its call lacks
+  if (f.never_ran !== 'true' || f.stage !== 'other') f.never_ran = '';
+  if (f.owed !== 'true' || !statusesOf(f.stage).length) f.owed = '';
+  for (const bound of ['from', 'to', 'due_from', 'due_to', 'since']) if (!instant(f[bound])) f[bound] = ''; // or a question would name a bound that its call lacks
   return f;
 }
 
@@ -42,23 +46,30 @@ const instant = (t) => (Number.isNaN(new Date(t).getTime()) ? undefined : new Da
 function scopeOf(f) {
   const length = periods.find(([period]) => period === f.ended)[2];
   const ends = f.ended === 'between' ? { ended_from: instant(f.from), ended_to: instant(f.to) } : { ended_from: length && instant(now() - length) };
+  if (f.since && !(Date.parse(ends.ended_from) > Date.parse(f.since))) ends.ended_from = f.since;
   return { kind: f.kind, job: f.job, group: f.group, key: f.key, error: f.text, ...ends };
 }
 
 // selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
-const selectionOf = (f) => ({ ...scopeOf(unfinished(f.stage) ? { ...f, ended: '' } : f), stage: f.stage, status: f.status, error_group: f.error });
+const selectionOf = (f) => ({
+  ...scopeOf(unfinished(f.stage) ? { ...f, ended: '' } : f), stage: f.stage, status: f.status, error_group: f.error,
+  never_ran: f.never_ran, owed: f.owed, origin: f.origin, from: f.due_from, to: f.due_to, ...(f.owed && { dismissed: false }),
+});
 
 // inWords describes a filter beyond its stage.
 function inWords(f) {
   const period = f.ended === 'between' ? [f.from && `from ${f.from.replace('T', ' ')}`, f.to && `until ${f.to.replace('T', ' ')}`].filter(Boolean).join(' ')
     : f.ended && periods.find(([one]) => one === f.ended)[1];
   return [f.job ? `of the job ${f.job}` : !f.kind && 'of all jobs', f.kind && `of the kind ${f.kind}`, f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
+    f.never_ran && 'that never ran', f.owed && 'that no later run has made up for', f.origin && `with the origin ${f.origin}`,
+    f.due_from && `and were due from ${absolute(new Date(f.due_from))}`, f.due_to && `up to ${absolute(new Date(f.due_to))}`, f.since && `that ended since ${absolute(new Date(f.since))}`,
     period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`, f.text && `whose error contains “${f.text}”`].filter(Boolean).join(' ');
 }
 
 const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
 const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), count_is_floor: all.some((n) => n.count_is_floor) });
 const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
+const nounOf = (f) => (f.never_ran ? 'due time' : `${nouns[f.stage]}execution`);
 
 // noticeOfGroup shows the pause and the schedule of the filter's group. Without a job in the filter, it takes the job
 // from the group's schedules and listed executions, and lets the user choose among several.
@@ -78,7 +89,7 @@ export function executionsPage() {
   const again = () => update().catch(complainIn(error));
   const bulk = bulkBar(again);
   const form = filterForm(f, choose);
-  const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '' }) } },
+  const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '', never_ran: '', owed: '', ...ofLinks }) } },
     h('span', { class: 'name' }, name), ' ', h('span', { class: 'value num' }, '–')));
 
   function choose(changes) {
@@ -98,12 +109,13 @@ export function executionsPage() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
     const listed = most('/executions', withPayloads(selection), rows);
-    const [counts, found, errors, narrowed, replaced, ofGroup, inTruth] = await Promise.all([
+    const [counts, found, errors, narrowed, replaced, ofGroup, inTruth, dueTimes] = await Promise.all([
       get(`/executions:counts${query(scope)}`), listed,
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
-      (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
+      ['error', 'status', 'never_ran', 'owed', ...Object.keys(ofLinks)].some((name) => asked[name]) && get(`/executions:counts${query(selection)}`),
       asked.stage === 'failed' && get(`/executions:counts${query({ ...selection, replaced: true })}`),
       asked.group && noticeOfGroup(asked, listed, again), trueCounts(asked),
+      asked.never_ran && get(`/executions:never-ran${query(selection)}`),
     ]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);
@@ -118,12 +130,12 @@ export function executionsPage() {
     swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
     swap(group, ofGroup);
     swap(truth, inTruth);
-    drawList(asked, found, countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0);
+    drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0);
   }
 
   // actOn returns the button for all executions of a filter, if their stage has an action.
   function actOn(filter, label, props, action = unfinished(filter.stage) ? 'cancel' : ['failed', 'other'].includes(filter.stage) && 'redrive') {
-    const start = () => bulk.start({ action, selection: selectionOf(filter), noun: `${nouns[filter.stage]}execution`, words: inWords(filter) });
+    const start = () => bulk.start({ action, selection: selectionOf(filter), noun: nounOf(filter), words: inWords(filter) });
     return action && may(action === 'cancel' ? 'cancel' : 'redrive') && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
   }
 
@@ -146,13 +158,13 @@ export function executionsPage() {
   // drawList shows n executions. The button for all leaves out the replaced ones among them.
   function drawList(asked, found, n, replaced) {
     const all = n.count_is_floor ? 'all' : replaced ? `the other ${count(n.count - replaced)}` : n.count === 1 ? 'it' : `all ${count(n.count)}`;
-    const label = (action) => (action === 'cancel' ? `Cancel ${all}` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
-    swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, `${nouns[asked.stage]}execution`)}`),
+    const label = (action) => (action === 'cancel' ? `Cancel ${all}` : asked.never_ran ? `Run ${all} now` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
+    swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, nounOf(asked))}${asked.never_ran ? ' to run' : ''}`),
       h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
       replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`)),
-    (n.count > replaced || n.count_is_floor || (!replaced && found.items.length > 0)) && h('span', { class: 'buttons' },
+    (n.count > replaced || n.count_is_floor || (!replaced && !asked.never_ran && found.items.length > 0)) && h('span', { class: 'buttons' },
       asked.stage === 'retrying' && actOn(asked, () => 'Retry now', { id: 'retry-all', 'data-key': 'retry all', class: 'primary' }, 'retry'),
-      actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }),
+      actOn(asked, label, { id: 'all', 'data-key': 'all', class: (asked.stage === 'failed' || asked.never_ran) && 'primary' }),
       ['failed', 'other'].includes(asked.stage) && actOn(asked, () => 'Dismiss', { id: 'dismiss-all', 'data-key': 'dismiss all' }, 'dismiss')));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
@@ -179,12 +191,17 @@ function filterForm(f, choose) {
   const field = (name, text, el) => { fields[name] = el; el.id = name; el.value = f[name]; return h('label', { for: name }, text, el); };
   const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));
   const time = (name, text) => field(name, text, h('input', { type: 'datetime-local', on: typed }));
+  const only = (name, text, option) => field(name, text, h('select', { on: { change: send } }, h('option', { value: '' }, 'any'), h('option', { value: 'true' }, option)));
   const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
     f.kind ? exact('kind', 'Kind') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
-    field('status', 'Status', h('select', { on: { change: send } })));
+    field('status', 'Status', h('select', { on: { change: send } })), only('never_ran', 'Due times', 'never ran'), only('owed', 'Work', 'still owed'));
   function mark() {
     const statuses = statusesOf(f.stage);
+    for (const name of ['never_ran', 'owed']) fields[name].value = f[name];
+    fields.never_ran.parentElement.hidden = f.stage !== 'other';
+    fields.text.parentElement.hidden = Boolean(f.never_ran) && !f.text;
+    fields.owed.parentElement.hidden = !statuses.length;
     fields.status.replaceChildren(...['', ...statuses].map((value) => h('option', { value, selected: value === f.status }, value.replace('_', ' ') || 'any')));
     fields.status.parentElement.hidden = !statuses.length;
     for (const el of [fields.from, fields.to]) el.parentElement.hidden = f.ended !== 'between';

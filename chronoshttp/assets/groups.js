@@ -1,5 +1,6 @@
 // Groups that wait or are paused, and what a user can do with one.
 
+import { showSkipped } from './skipped.js';
 import { count, executionHref, executionsHref, h, jobHref, jobLink, path, plural, span, swap, table, when } from './dom.js';
 import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
@@ -38,6 +39,7 @@ async function resume(job, { group, failed }) {
     act: () => send(job, 'resume', { group }),
   });
   if (done) toast('Resumed the group');
+  if (done) showSkipped([done], group);
   return done;
 }
 
