@@ -69,7 +69,7 @@ export function activityCard(kind, changed) {
     const figure = (key, value, name, href) => h('a', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
       h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
     const ended = (stage) => executionsHref({ kind, stage, ended: period[0] });
-    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, 'failed', ended('failed')),
+    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, `failed in ${period[0].replace(/\d+/, '$& ')}`, ended('failed')),
       retried > 0 && figure('retry', retried, 'retried', executionsHref({ kind, stage: 'retrying' })), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
     plot.show([middles(items), ...[attempts, failedAttempts, failed].map((of) => items.map((a) => of(a) || null)), items.map((a) => a.backlog)], {
       from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. ${plural(retried, 'attempt')} failed with retries left. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,

@@ -40,7 +40,7 @@ export function overviewPage() {
     const kinds = byUrgency(withGroups(items, groups.all), findings);
     judge(findings, st, kinds);
     swap(facts, factsOf(st, graph && kinds).flatMap((fact, i) => [i > 0 && ' · ', h('span', { class: 'nowrap' }, fact)]));
-    drawScheduled(scheduled, findings);
+    drawScheduled(scheduled, findings, kinds);
     activity.node.hidden = !graph || !kinds.length; kept.hidden = Boolean(graph); work.hidden = !graph && !groups.largest.length;
     if (!graph) {
       swap(kept, keptCounts(history, st));
@@ -68,10 +68,10 @@ export function overviewPage() {
       kinds.length > first.length && foldButton('kinds', allKinds, `Show all ${kinds.length} kinds`, () => { allKinds = !allKinds; drawKinds(kinds, findings); }));
   }
 
-  function drawScheduled({ items, kinds }, findings) {
+  function drawScheduled({ items, kinds }, findings, counted) {
     const total = sum(Object.values(kinds), Number);
     timetable.hidden = !total;
-    swap(timetable, scheduledTable(items, findings),
+    swap(timetable, scheduledTable(items, findings, counted),
       (allScheduled || total > items.length) && foldButton('scheduled', allScheduled, `Show ${total > scheduledAtMost ? `${scheduledAtMost} of` : 'all'} ${count(total)} scheduled jobs`, () => { allScheduled = !allScheduled; again(); }));
   }
 
@@ -91,7 +91,8 @@ const foldButton = (what, open, label, click) => h('p', { class: 'foot' },
 // needsRow reports whether a kind has more to say than the rows of its scheduled jobs.
 function needsRow(kind, scheduled, findings) {
   const rows = scheduled.items.filter((job) => job.kind === kind.name);
-  const hasItems = kind.backlog + kind.retrying + kind.booked > kind.jobs || (kind.last_day.run.count > 0 && rows.some((job) => job.schedules > 0));
+  if (rows.length === kind.jobs && rows.some((job) => job.schedules > 0)) return false; // such a row has the backlog and the findings of its kind
+  const hasItems = kind.backlog + kind.retrying + kind.booked > kind.jobs;
   const hasOwnFinding = about(findings, 'kind', kind.name).some((f) => f.code === 'slower' || !rows.some((job) => job.id === f.subject.job));
   return scheduled.kinds[kind.name] !== kind.jobs || hasItems || kind.last_hour.retried > 0 || hasOwnFinding;
 }

@@ -1,6 +1,6 @@
 // Jobs that run by a schedule as a table: when they run, and how they have run.
 
-import { absolute, at, executionHref, h, jobLink, markOf, plural, span, table, when } from './dom.js';
+import { absolute, at, count, executionHref, h, jobLink, kindHref, markOf, path, plural, span, table, when } from './dom.js';
 import { get, query } from './api.js';
 import { lasted } from './charts.js';
 import { about, findingMark, isFirstOfItsSort } from './findings.js';
@@ -10,10 +10,30 @@ import { statusText } from './status.js';
 const namedAtMost = 40; // jobs in the address of a request
 
 // readScheduled reads the scheduled jobs that findings name, and others up to a limit. Of a large kind, one example is enough.
-export function readScheduled(findings, kinds, limit) {
+export async function readScheduled(findings, kinds, limit) {
   const named = findings.filter((f) => f.subject.job && (!isLarge(f.subject.kind, kinds) || isFirstOfItsSort(f, findings)));
   const first = [...new Set(named.map((f) => f.subject.job))].slice(0, namedAtMost);
-  return get(`/jobs:scheduled${query({ first, limit: Math.max(limit, first.length) })}`);
+  const scheduled = await get(`/jobs:scheduled${query({ first, limit: Math.max(limit, first.length) })}`);
+  await Promise.all(scheduled.items.map((job) => addMarkedRun(job, findings)));
+  return scheduled;
+}
+
+const shownRuns = 7;
+
+// addMarkedRun puts the run behind a job's mark among its last runs. Those of other customers would otherwise hide it.
+async function addMarkedRun(job, findings) {
+  const id = about(findings, 'job', job.id)[0]?.subject.execution;
+  if (!id || job.runs.some((x) => x.id === id)) return;
+  const x = await get(`/executions/${path(id)}`).catch((e) => { if (![403, 404].includes(e.status)) throw e; });
+  if (x) job.runs = [...job.runs.slice(0, shownRuns - 1), x];
+}
+
+// findingsOf returns the findings of a job's row. A job with schedules of groups also stands for its kind.
+const findingsOf = (job, findings) => [...about(findings, 'job', job.id), ...about(findings, 'kind', job.kind).filter((f) => job.schedules > 0 && !f.subject.job)];
+
+function waitingIn(kind) {
+  const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`].filter(Boolean).join(', ');
+  return text && [' · ', h('a', { href: kindHref(kind.name) }, text)];
 }
 
 const faint = (...text) => h('span', { class: 'faint' }, text);
@@ -39,10 +59,11 @@ function next(job) {
   return [when(job.next_due, false), job.next_is_bound && faint(' or sooner'), job.skips_next && faint(', will be skipped')];
 }
 
-export const scheduledTable = (jobs, findings) => table('Scheduled jobs, those that need attention first',
+export const scheduledTable = (jobs, findings, kinds = []) => table('Scheduled jobs, those that need attention first',
   ['Scheduled job', { name: 'Schedule', class: 'bare' }, { name: 'Last runs', class: 'bare' }, { name: 'Next', class: 'right' }],
   jobs.map((job) => [
-    [jobLink(job.id), ' ', findingMark(about(findings, 'job', job.id))],
-    h('div', { class: 'words' }, [job.schedule_in_words, job.schedules && plural(job.schedules, 'group schedule')].filter(Boolean).join(', and ')),
+    [jobLink(job.id), ' ', findingMark(findingsOf(job, findings))],
+    h('div', { class: 'words' }, [job.schedule_in_words, job.schedules && plural(job.schedules, 'group schedule')].filter(Boolean).join(', and '),
+      job.schedules > 0 && waitingIn(kinds.find((k) => k.name === job.kind))),
     h('div', { class: 'runs' }, h('span', null, job.runs.toReversed().map(runMark)), lastRun(job)), next(job),
   ]), { class: 'kinds brief scheduled' });
