@@ -80,7 +80,7 @@ func TestGroupThatAFailureHasPaused(t *testing.T) {
 		b.withoutFindings().says(exitDone, "status", "book has 1 paused group", "chronos why book")
 		b.says(exitDone, "jobs --paused-groups", "1 group paused")
 		b.says(exitDone, "paused-groups book", "ann", "failed: the bank is down")
-		b.says(exitDone, "why book", `Group "ann" is paused`, "the bank is down", "chronos redrive "+id, "chronos resume book --group ann", "!chronos redrive book --wait")
+		b.withoutFindings().says(exitDone, "why book", `Group "ann" is paused`, "the bank is down", "chronos redrive "+id, "chronos resume book --group ann", "!chronos redrive book --wait")
 		t.Log("\n" + b.want(exitDone, "why", "book"))
 		b.book(chronos.TriggerRequest{Group: "bob"}, "lost", "later")
 		b.mend()

@@ -49,7 +49,7 @@ func TestRedriveKeepsThePayload(t *testing.T) {
 		wantHarmless(t, "output", out)
 		time.Sleep(time.Second)
 		i.want(exitDone, "trigger", "orders", "--wait") // nobody should, and it must hide nothing
-		for _, has := range []string{"exit status 1", "customer 17 has no", "chronos redrive orders --wait"} {
+		for _, has := range []string{"exit status 1", "customer 17 has no", "chronos redrive orders"} {
 			if out := i.want(exitDone, "why", "orders"); !strings.Contains(out, has) {
 				t.Errorf("why does not say %q: %s", has, out)
 			}

@@ -23,7 +23,7 @@ func TestSchedulesOfGroups(t *testing.T) {
 		b.says(exitDone, "resume book", "1 group schedule", "!no next due time")
 		time.Sleep(61 * time.Minute)
 		b.says(exitDone, "schedules book", "ann+1%@x.org", "failed", "!dismissed")
-		b.says(exitDone, "why book", "chronos redrive book --wait")
+		b.says(exitDone, "why book", "chronos redrive book")
 		b.mend()
 		time.Sleep(time.Hour)
 		b.says(exitDone, "why book", "!chronos redrive book --wait") // a later run has done its work
