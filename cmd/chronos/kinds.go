@@ -20,6 +20,7 @@ type kind struct {
 	Since       time.Time `json:"since"`
 	Growth      float64   `json:"growth"`
 	DoneAt      time.Time `json:"done_at"`
+	Retrying    int       `json:"retrying"`
 	Sleeping    int       `json:"sleeping"`
 	Booked      int       `json:"booked"`
 	LastMinutes *activity `json:"last_minutes"` // an older server has none

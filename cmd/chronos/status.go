@@ -104,6 +104,17 @@ func (o *overview) complete(ctx context.Context, a *api) error {
 	return err
 }
 
+// failingJobs counts the failing jobs. The server's number forgets a failed item after a day, but its findings do not.
+func (o *overview) failingJobs() int {
+	named := map[string]bool{}
+	for _, f := range o.Findings {
+		if f.Code == "failing" && f.Subject.Job != "" {
+			named[f.Subject.Job] = true
+		}
+	}
+	return max(o.Jobs.Failing, len(named))
+}
+
 func (o *overview) readCounts(ctx context.Context, a *api) (err error) {
 	if err := a.get(ctx, "/jobs:summary?limit=1", &o.Jobs); err != nil {
 		return err
@@ -125,11 +136,11 @@ func (c *command) printOverview(o overview) error {
 	if s.isStale() {
 		add("As of", "%s: this node has lost its leader, so what follows may be old", c.lastContactText(s))
 	}
-	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
+	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.failingJobs(), o.Jobs.Overdue, o.Jobs.Paused)
 	if o.Jobs.FailuresCut {
 		add("", "more may be failing: only the newest failures were counted")
 	}
-	add("Runs", "%s", unfinishedText(n, o.Stopped))
+	add("Runs", "%s", o.runsText(n, o.Stopped))
 	o.addLines(add)
 	if n.Retrying.N > 0 && !o.Stopped {
 		add("Retries", "to start them now: chronos retry --all --status pending")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -71,6 +72,29 @@ func (w *work) trueCounts(stored runCounts) runCounts {
 	n.Failed = higher(n.Failed, failed)
 	n.Other = higher(n.Other, other)
 	return n
+}
+
+// runsText describes the unfinished runs. Those that their handlers have postponed or put to sleep count as waiting.
+func (w *work) runsText(n runCounts, programStopped bool) string {
+	var delayed, asleep int
+	for _, k := range w.kinds {
+		delayed += k.Retrying
+		asleep += k.Sleeping
+	}
+	var parts []string
+	// A kind counts each wait for a further attempt, and n only those after a failure.
+	if postponed := delayed - n.Retrying.N; postponed > 0 && !n.Retrying.IsFloor {
+		n.Waiting.N += postponed
+		parts = append(parts, fmt.Sprintf("%d postponed", postponed))
+	}
+	if asleep > 0 {
+		n.Waiting.N += asleep
+		parts = append(parts, fmt.Sprintf("%d asleep", asleep))
+	}
+	if len(parts) == 0 || programStopped {
+		return unfinishedText(n, programStopped)
+	}
+	return fmt.Sprintf("%s running, %s waiting (%s), %s to be retried", n.Running, n.Waiting, strings.Join(parts, ", "), n.Retrying)
 }
 
 // addLines adds the lines of the summary about the backlog, and about runs whose time is ahead.
