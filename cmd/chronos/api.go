@@ -308,8 +308,9 @@ func escaped(id string) string {
 
 // job is what the commands need of a job.
 type job struct {
-	ID         string `json:"id"`
-	InWords    string `json:"schedule_in_words"`
+	ID         string  `json:"id"`
+	InWords    string  `json:"schedule_in_words"`
+	Skipped    skipped `json:"skipped"` // in the answer to a resume
 	Definition struct {
 		Schedule    string `json:"schedule"`
 		Handler     string `json:"handler"`
@@ -322,10 +323,12 @@ type job struct {
 			Labels map[string]string `json:"labels"`
 		} `json:"placement"`
 		Follow *struct {
-			Job string `json:"job"`
+			Job  string `json:"job"`
+			Each bool   `json:"each"`
 		} `json:"follow"`
 	} `json:"definition"`
 	State struct {
+		Kind         string    `json:"kind"`
 		Paused       bool      `json:"paused"`
 		PausedBy     string    `json:"paused_by"`
 		PauseNote    string    `json:"pause_note"`
@@ -375,6 +378,8 @@ type run struct {
 	HasPayload    bool      `json:"has_payload"`
 	ReadyAt       time.Time `json:"ready_at"`
 	EndedAt       time.Time `json:"ended_at"`
+	RangeTo       time.Time `json:"range_to"`
+	Parents       int       `json:"parents"`
 	Count         int       `json:"count"`
 	CountIsFloor  bool      `json:"count_is_floor"`
 	At            time.Time `json:"at"` // of a trigger that names a time

@@ -67,7 +67,10 @@ type batch struct {
 	counts  runCounts
 	phases  *phases // set by cancel
 
-	needBackfill, replaced, dismissed int // see batchResult
+	needNeverRan, replaced, dismissed, unwanted int // see batchResult
+
+	// With --never-ran, a dismissal changes so many records, and leaves so many of the matched runs.
+	records, inCutRanges int
 }
 
 // countMax is the highest number that the API counts to.
@@ -76,7 +79,7 @@ const countMax = 10_000_000
 // selectBatch counts the runs that a query selects. If the query names no status, the statuses in standard apply.
 func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, standard []string) (b batch, err error) {
 	b.query = query
-	if !query.Has("status") {
+	if !query.Has("status") && !query.Has("never_ran") {
 		b.query = with(query, "status", standard...)
 	}
 	if b.counts, err = a.countRuns(ctx, with(b.query, "sync", "true"), countMax); err != nil {
@@ -124,12 +127,14 @@ type batchResult struct {
 	DryRun  bool `json:"dry_run"`
 	Matched int  `json:"matched"`
 	Changed int  `json:"changed"`
-	// NeedBackfill is how many of the matched runs stand for due times that never ran. It is set by redrive.
-	NeedBackfill int `json:"need_backfill,omitempty"`
+	// NeedNeverRan is how many of the matched runs redrive takes only with --never-ran. Scripts rely on its key.
+	NeedNeverRan int `json:"need_backfill,omitempty"`
 	// Replaced is how many further runs redrive leaves out, because newer triggers have replaced them.
 	Replaced int `json:"replaced,omitempty"`
 	// Dismissed is how many further runs redrive leaves out, because they need no repair.
 	Dismissed int `json:"dismissed,omitempty"`
+	// Unwanted is how many further records are left out, because no bulk repair runs them.
+	Unwanted int `json:"unwanted,omitempty"`
 	// Phases is set by cancel.
 	Phases *phases `json:"phases,omitempty"`
 	// Unsuccessful is set by redrive --wait.
@@ -142,7 +147,7 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced, Dismissed: b.dismissed, Phases: b.phases})
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedNeverRan: b.needNeverRan, Unwanted: b.unwanted, Replaced: b.replaced, Dismissed: b.dismissed, Phases: b.phases})
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err
@@ -154,6 +159,9 @@ func (c *command) preview(ctx context.Context, a *api, b batch, summary []string
 	t, err := c.runsTable(a.list(ctx, "/executions", b.query, runsPreviewed, &more), b.query.Has("job"), false, a.programStopped)
 	if err := c.printTable(t, err, "they have changed meanwhile", false); err != nil || !more {
 		return err
+	}
+	if b.query.Has("never_ran") { // a line may stand for many runs
+		return c.say("and more")
 	}
 	return c.say("and %d more", b.matched.N-runsPreviewed)
 }

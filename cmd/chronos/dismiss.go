@@ -16,8 +16,10 @@ func (c *command) dismissCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dismiss EXECUTION | [JOB] --all", Short: "Note that failed or dropped runs need no repair",
 		Long: `Note that one execution needs no repair, or with --all each one that is
-selected. That applies to runs that have failed, timed out or were lost, and to
-those that were skipped, missed or dropped.
+selected. --all selects what "chronos redrive" would run: the runs that have
+failed, timed out or were lost, or with --never-ran the due times that were
+skipped, missed or dropped. Without --never-ran and --owed, --status selects
+each run with that status.
 
 A dismissed run needs no attention, and raises no alert. It stays in "chronos
 runs". "chronos redrive" runs it only by its ID, or with --dismissed. A pause
@@ -39,7 +41,7 @@ that it has caused stays. "chronos changes" says who has dismissed it.`,
 			return explainOlderServer(c.dismissOne(cmd.Context(), &f, args[0]))
 		},
 	}
-	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "only runs with this `STATUS`, such as failed or missed; can be repeated")
+	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
 	c.addRaiseLevel(cmd)
 	return cmd
 }
@@ -73,20 +75,35 @@ func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error 
 		return err
 	}
 	defer a.close()
-	selected, err := c.selectBatch(ctx, a, with(query, "dismissed", "false"), f.allowed)
+	selected, err := c.selectBatch(ctx, a, with(query, "dismissed", "false"), unsuccessful)
 	if err != nil {
 		return err
 	}
+	if f.neverRan || f.owed || len(f.statuses) == 0 { // a finding offers both commands for the same runs
+		if err := a.leaveOutSettled(ctx, &selected); err != nil {
+			return err
+		}
+	}
+	if n := selected.inCutRanges; n > 0 {
+		selected.matched.N -= n
+		c.warn("%s left out: a range of due times is dismissed only as a whole.", runsAre(count{N: n}))
+	}
+	if err := c.reportLeftOut(selected); err != nil {
+		return err
+	}
 	if f.dryRun {
-		causes, err := a.errorLines(ctx, selected.query)
+		causes, err := a.causesOf(ctx, selected)
 		if err != nil {
 			return err
 		}
 		return c.preview(ctx, a, selected, causes)
 	}
-	result := batchResult{Matched: selected.matched.N}
+	result := batchResult{Matched: selected.matched.N, Replaced: selected.replaced, Unwanted: selected.unwanted}
 	// Even if no run matches: a job remembers its last failure after retention has removed the run.
 	result.Changed, err = a.changeSelected(ctx, selected.query, ":dismiss")
+	if f.neverRan && result.Changed == selected.records { // the server counts a range once
+		result.Changed = max(result.Changed, result.Matched)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -210,9 +210,9 @@ func TestRedriveAllOfDueTimesThatNeverRan(t *testing.T) {
 		r.Start()
 		time.Sleep(time.Minute)
 		const line = "redrive report --all --status missed"
-		w.says(exitDone, line+" --dry-run", "1 run is for due times that never ran", "need a backfill")
+		w.says(exitDone, line+" --dry-run", "1 run is for due times that never ran", "add --never-ran")
 		w.says(exitDone, line+" --dry-run --json", `"need_backfill":1`)
-		w.says(exitDone, line, "0 runs are redriven", "need a backfill", "!deleted")
+		w.says(exitDone, line, "0 runs are redriven", "add --never-ran", "!deleted")
 	})
 }
 

@@ -26,14 +26,19 @@ With --all, each selected run that failed, timed out or was lost runs again,
 oldest first. Without --since, that is all which the history has. Runs that a
 newer trigger has replaced are left out, and so are dismissed ones.
 
+Due times that were skipped, missed or dropped run by the ID of their record, or
+with --all --never-ran. --all leaves out those that were skipped on purpose, and
+all runs of a schedule that was removed.
+
 With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
   chronos redrive orders:0d5c2e6f0b1f8000-7k2m
   chronos redrive reminders --all --since 1h --dry-run
+  chronos redrive billing --all --never-ran --owed
   chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over")); err != nil {
+			if err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed")); err != nil {
 				return err
 			}
 			if f.all {
@@ -74,11 +79,25 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	if f.startOver {
 		body["start_over"] = true
 	}
-	var x run
+	var before, x run
+	runs := 1
+	// A caller who may not read the record can still redrive it.
+	if a.get(ctx, "/executions/"+escaped(id), &before) == nil && before.neverRan() {
+		if runs, err = a.runsOf(ctx, before); err != nil {
+			return err
+		}
+	}
 	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x); err != nil {
 		return err
 	}
-	return c.followRun(ctx, a, x, f.wait, fmt.Sprintf("%s runs again for %s", x.Job, c.formatTime(cmp.Or(x.At, x.Due))))
+	if runs > 1 {
+		return c.followRange(ctx, a, before, runs, f.wait)
+	}
+	how := "again"
+	if before.neverRan() {
+		how = "late"
+	}
+	return c.followRun(ctx, a, x, f.wait, fmt.Sprintf("%s runs %s for %s", x.Job, how, c.formatTime(cmp.Or(x.At, x.Due))))
 }
 
 // openFailures returns the failed runs of a job whose work no later run has done, newest first. "chronos redrive

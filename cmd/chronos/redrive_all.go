@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,16 +38,16 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	if err := a.leaveOutSettled(ctx, &selected); err != nil {
 		return err
 	}
-	if selected.needBackfill, err = a.countNeverRun(ctx, selected); err != nil {
+	if selected.needNeverRan, err = a.countNeverRun(ctx, selected); err != nil {
 		return err
 	}
 	if f.dryRun {
-		causes, err := a.errorLines(ctx, selected.query)
+		causes, err := a.causesOf(ctx, selected)
 		if err != nil {
 			return err
 		}
-		if selected.needBackfill > 0 {
-			causes = append(causes, backfillText(selected.needBackfill))
+		if selected.needNeverRan > 0 {
+			causes = append(causes, neverRanText(selected.needNeverRan))
 		}
 		if err := c.preview(ctx, a, selected, causes); err != nil {
 			return err
@@ -59,7 +60,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 			return err
 		}
 	}
-	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill, Replaced: selected.replaced, Dismissed: selected.dismissed}
+	result := batchResult{Matched: selected.matched.N, NeedNeverRan: selected.needNeverRan, Replaced: selected.replaced, Dismissed: selected.dismissed, Unwanted: selected.unwanted}
 	result.Changed, err = a.changeBatch(ctx, selected, ":redrive")
 	if err != nil {
 		return err
@@ -100,7 +101,28 @@ func (a *api) leaveOutSettled(ctx context.Context, b *batch) (err error) {
 	if b.replaced, err = a.leaveOut(ctx, b, "replaced"); err != nil {
 		return err
 	}
-	b.dismissed, err = a.leaveOut(ctx, b, "dismissed")
+	if b.dismissed, err = a.leaveOut(ctx, b, "dismissed"); err != nil {
+		return err
+	}
+	if err := a.leaveOutUnwanted(ctx, b); err != nil {
+		return err
+	}
+	return a.countDueTimes(ctx, b)
+}
+
+// leaveOutUnwanted removes from a batch what no bulk redrive runs. It adds the filter only if there is such a run, because a
+// dismissal with it leaves a job's last failure whose record is gone.
+func (a *api) leaveOutUnwanted(ctx context.Context, b *batch) error {
+	wanted := with(b.query, "wanted", "true")
+	counts, err := a.countRuns(ctx, wanted, countMax)
+	if isUnknownCall(err) {
+		return nil
+	}
+	if n := counts.total().N; err == nil && n < b.matched.N {
+		b.unwanted = b.matched.N - n
+		b.matched.N = n
+		b.query = wanted
+	}
 	return err
 }
 
@@ -111,20 +133,28 @@ func (c *command) reportLeftOut(b batch) (err error) {
 	if b.replaced > 0 {
 		err = c.say("%s left out, because newer triggers have replaced that work.", runsAre(count{N: b.replaced}))
 	}
-	if err == nil && b.dismissed > 0 {
+	if err == nil && b.dismissed > 0 && b.query.Has("never_ran") {
+		err = c.say("Dismissed due times are left out; they run only by their IDs.")
+	} else if err == nil && b.dismissed > 0 {
 		err = c.say("%s dismissed, and left out; --dismissed selects such runs.", runsAre(count{N: b.dismissed}))
+	}
+	if err == nil && b.unwanted > 0 {
+		err = c.paragraph(runsAre(count{N: b.unwanted})+" left out: skipped on purpose, backfilled, or of a schedule that is gone. Name such a run by its ID.", "")
 	}
 	return err
 }
 
-// countNeverRun counts the runs of a batch that stand for due times that never ran. Unlike triggers, these cannot
-// be redriven.
+// countNeverRun counts the runs of a batch that stand for due times that never ran. Unlike triggers, these need
+// --never-ran.
 func (a *api) countNeverRun(ctx context.Context, b batch) (n int, err error) {
 	statuses := slices.DeleteFunc(slices.Clone(b.query["status"]), func(s string) bool { return !slices.Contains(neverRunStatuses, s) })
-	if len(statuses) == 0 {
+	if len(statuses) == 0 || b.query.Has("never_ran") {
 		return 0, nil
 	}
 	for _, origin := range []string{"schedule", "backfill"} {
+		if b.query.Has("origin") && b.query.Get("origin") != origin {
+			continue
+		}
 		counts, err := a.countRuns(ctx, with(with(b.query, "status", statuses...), "origin", origin), countMax)
 		if err != nil {
 			return 0, err
@@ -134,8 +164,8 @@ func (a *api) countNeverRun(ctx context.Context, b batch) (n int, err error) {
 	return n, nil
 }
 
-func backfillText(n int) string {
-	return runsAre(count{N: n}) + " for due times that never ran. Those cannot be redriven, and need a backfill in the dashboard or the API."
+func neverRanText(n int) string {
+	return runsAre(count{N: n}) + " for due times that never ran. To run those, add --never-ran."
 }
 
 // reportRedriven tells a person how many runs were redriven, and how many were left.
@@ -143,14 +173,14 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	switch {
 	case c.json:
 		return nil
-	case r.Matched+r.Replaced+r.Dismissed == 0:
+	case r.Matched+r.Replaced+r.Dismissed+r.Unwanted == 0:
 		return c.say("%s", emptyText)
 	}
 	text := runsAre(count{N: r.Changed}) + " redriven."
-	if r.NeedBackfill > 0 {
-		text += " " + backfillText(r.NeedBackfill)
+	if r.NeedNeverRan > 0 {
+		text += " " + neverRanText(r.NeedNeverRan)
 	}
-	if left := r.Matched - r.Changed - r.NeedBackfill; left > 0 {
+	if left := r.Matched - r.Changed - r.NeedNeverRan; left > 0 {
 		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(count{N: left}))
 	}
 	return c.paragraph(text, "")
@@ -159,13 +189,17 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 // watchedRuns are runs whose ends a command waits for.
 type watchedRuns struct {
 	ids   map[string]bool
+	late  lateRuns   // takes the place of ids for work that never ran
 	query url.Values // selects them in any status, and few others
 }
 
 // watch notes the runs that a query selects.
 func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err error) {
+	if query.Has("never_ran") {
+		return a.watchLate(ctx, query)
+	}
 	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
-	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced", "dismissed"} {
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced", "dismissed", "owed", "wanted"} {
 		w.query.Del(changing)
 	}
 	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first
@@ -181,12 +215,12 @@ func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err e
 
 // find returns up to most of the watched runs that have one of some statuses.
 func (w watchedRuns) find(ctx context.Context, a *api, statuses []string, most int) (found []run, err error) {
-	if len(w.ids) == 0 {
+	if len(w.ids)+len(w.late) == 0 || most == 0 {
 		return nil, nil
 	}
 	enough := errors.New("enough")
 	err = eachItem(a.list(ctx, "/executions", with(with(w.query, "status", statuses...), "sync", "true"), 0, nil), func(x run) error {
-		if w.ids[x.ID] {
+		if w.ids[x.ID] || w.late.has(x) {
 			found = append(found, x)
 		}
 		if len(found) == most {
@@ -223,7 +257,8 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 			return ctx.Err()
 		}
 	}
-	failed, err := w.find(ctx, a, redrivableStatuses, len(w.ids))
+	total := cmp.Or(len(w.ids), result.Changed)
+	failed, err := w.find(ctx, a, redrivableStatuses, total)
 	if err != nil {
 		return err
 	}
@@ -233,11 +268,11 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 	case c.json:
 		err = c.printJSON(result)
 	case n > 0:
-		err = c.say("%d of %d did not succeed, such as: %s", n, len(w.ids), outcomeText(failed[0]))
-	case len(w.ids) > 0:
-		err = c.say("%s succeeded.", plural(len(w.ids), "run"))
+		err = c.say("%d of %d did not succeed, such as: %s", n, total, outcomeText(failed[0]))
+	case total > 0:
+		err = c.say("%s succeeded.", plural(total, "run"))
 	}
-	if err == nil && n > 0 {
+	if err == nil && (n > 0 || (w.late != nil && result.Changed < result.Matched)) {
 		return badResult("")
 	}
 	return err

@@ -34,6 +34,9 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 			if err != nil {
 				return err
 			}
+			if err := notBoth(cmd, "failed", "never-ran"); err != nil {
+				return err
+			}
 			if failed {
 				query["status"] = append(query["status"], unsuccessful...)
 			}

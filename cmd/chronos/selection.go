@@ -32,12 +32,14 @@ type selection struct {
 	statuses, labels         []string
 	group, key, since, until string
 	errorLike, errorPart     string
+	origin, dueFrom, dueTo   string
+	neverRan, owed           bool
 	due                      bool // only cancel has this flag
 	dismissed                bool // only redrive has this flag
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed"}
+var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed", "never-ran", "owed", "origin", "due-from", "due-to"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -54,6 +56,11 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	if slices.Contains(statuses, "failed") {
 		flags.StringVar(&s.since, "since", "", "only runs that have ended since this `TIME`, or within a duration such as 1h")
 		flags.StringVar(&s.until, "until", "", "only runs that had ended by this `TIME`, or a duration such as 10m ago")
+		flags.StringVar(&s.dueFrom, "due-from", "", "only runs that were due at this `TIME` or later")
+		flags.StringVar(&s.dueTo, "due-to", "", "only runs that were due at this `TIME` or earlier")
+		flags.StringVar(&s.origin, "origin", "", "only runs of this `ORIGIN`: schedule, trigger, backfill or follow")
+		flags.BoolVar(&s.neverRan, "never-ran", false, "only due times, and runs after other jobs, that were skipped, missed or dropped")
+		flags.BoolVar(&s.owed, "owed", false, "only what a finding counts: no later run has made up for it")
 	}
 	_ = cmd.RegisterFlagCompletionFunc("status", cobra.FixedCompletions(statuses, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -75,7 +82,7 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 	}
 	for _, f := range []struct{ flag, param, value string }{
 		{"group", "group", s.group}, {"key", "key", s.key}, {"error", "error_group", s.errorLike}, {"error-part", "error", s.errorPart},
-		{"since", "", s.since}, {"until", "", s.until},
+		{"since", "", s.since}, {"until", "", s.until}, {"due-from", "", s.dueFrom}, {"due-to", "", s.dueTo}, {"origin", "origin", s.origin},
 	} {
 		if f.value == "" && s.cmd.Flags().Changed(f.flag) {
 			return nil, usageError("--" + f.flag + " is empty")
@@ -94,6 +101,9 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		if !slices.Contains(s.allowed, status) {
 			return nil, usageError(fmt.Sprintf("--status is %q; %s takes %s", status, s.cmd.Name(), strings.Join(s.allowed, ", ")))
 		}
+		if s.neverRan && !slices.Contains(neverRunStatuses, status) {
+			return nil, usageError(fmt.Sprintf("--status is %q; --never-ran takes %s", status, strings.Join(neverRunStatuses, ", ")))
+		}
 		query.Add("status", status)
 	}
 	for _, label := range s.labels {
@@ -102,7 +112,7 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		}
 		query.Set("labels", strings.Join(s.labels, ","))
 	}
-	return query, s.addEnds(c, query)
+	return query, cmp.Or(s.addEnds(c, query), s.addDueTimes(c, query))
 }
 
 // addSwitches adds the parameters for the flags that take no value.
@@ -110,7 +120,10 @@ func (s *selection) addSwitches(query url.Values) error {
 	for _, f := range []struct {
 		isOn               bool
 		flag, param, value string
-	}{{s.due, "due", "phase", "due"}, {s.dismissed, "dismissed", "dismissed", "true"}} {
+	}{
+		{s.due, "due", "phase", "due"}, {s.dismissed, "dismissed", "dismissed", "true"},
+		{s.neverRan, "never-ran", "never_ran", "true"}, {s.owed, "owed", "owed", "true"},
+	} {
 		if f.isOn {
 			query.Set(f.param, f.value)
 		} else if s.cmd.Flags().Changed(f.flag) {
@@ -139,6 +152,29 @@ func (s *selection) addEnds(c *command, query url.Values) (err error) {
 		query.Set("ended_to", timeParam(to))
 	}
 	return nil
+}
+
+// addDueTimes adds the parameters for --due-from and --due-to.
+func (s *selection) addDueTimes(c *command, query url.Values) error {
+	for _, f := range []struct{ param, text string }{{"from", s.dueFrom}, {"to", s.dueTo}} {
+		if f.text == "" {
+			continue
+		}
+		t, err := c.serverTimeFlag("--due-"+f.param, f.text)
+		if err != nil {
+			return err
+		}
+		query.Set(f.param, timeParam(t))
+	}
+	return nil
+}
+
+// serverTimeFlag is pastTimeFlag, but takes any time in RFC 3339. Such a time comes from the server, whose clock may be ahead.
+func (c *command) serverTimeFlag(flag, text string) (time.Time, error) {
+	if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		return t, nil
+	}
+	return c.pastTimeFlag(flag, text)
 }
 
 // suggestErrorPart tells the user how many runs --error leaves out although their errors contain its text. That is

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// neverRan reports whether a record is for due times, or runs after other jobs, that were left out.
+func (x run) neverRan() bool {
+	return x.Origin != "trigger" && slices.Contains(neverRunStatuses, x.Status)
+}
+
+// neverRanCount is the server's dry run of a redrive with --never-ran.
+type neverRanCount struct {
+	count
+	InCutRanges int `json:"in_cut_ranges"`
+	Records     int `json:"records"`
+}
+
+func (a *api) countNeverRan(ctx context.Context, query url.Values) (out neverRanCount, err error) {
+	err = a.get(ctx, "/executions:never-ran?"+with(query, "up_to", strconv.Itoa(countMax)).Encode(), &out)
+	return out, err
+}
+
+// countDueTimes lets a batch of --never-ran count due times instead of records.
+func (a *api) countDueTimes(ctx context.Context, b *batch) error {
+	if !b.query.Has("never_ran") {
+		return nil
+	}
+	n, err := a.countNeverRan(ctx, b.query)
+	b.matched = n.count
+	b.records = n.Records
+	b.inCutRanges = n.InCutRanges
+	return err
+}
+
+// causesOf returns the lines of a dry run about errors. Work that never ran has none.
+func (a *api) causesOf(ctx context.Context, b batch) ([]string, error) {
+	if b.query.Has("never_ran") {
+		return nil, nil
+	}
+	return a.errorLines(ctx, b.query)
+}
+
+// lateRuns recognizes the runs that a redrive makes of records that never ran. They get their IDs only then.
+type lateRuns map[series][]period
+
+type (
+	series struct{ job, group, origin string }
+	period struct{ from, to time.Time }
+)
+
+func (x run) series() series { return series{x.Job, x.Group, x.Origin} }
+
+// dueTimes returns when the runs that a record stands for are due.
+func (x run) dueTimes() period {
+	switch {
+	case x.Parents > 1 && x.Reason == "paused": // each is due when its parent has ended
+		return period{x.Due, x.EndedAt}
+	case x.RangeTo.After(x.Due):
+		return period{x.Due, x.RangeTo}
+	}
+	return period{x.Due, x.Due}
+}
+
+func (l lateRuns) has(x run) bool {
+	hasDue := func(p period) bool { return !x.Due.Before(p.from) && !x.Due.After(p.to) }
+	return !x.neverRan() && slices.ContainsFunc(l[x.series()], hasDue)
+}
+
+// watchLate is watch for --never-ran.
+func (a *api) watchLate(ctx context.Context, query url.Values) (watchedRuns, error) {
+	w := watchedRuns{late: lateRuns{}, query: url.Values{}}
+	for _, lasting := range []string{"job", "kind", "labels", "group", "origin"} {
+		if query.Has(lasting) {
+			w.query[lasting] = query[lasting]
+		}
+	}
+	err := eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first
+		w.late[x.series()] = append(w.late[x.series()], x.dueTimes())
+		w.query.Set("from", timeParam(x.Due))
+		return nil
+	})
+	return w, err
+}
+
+// runsOf returns for how many runs a record that never ran stands.
+func (a *api) runsOf(ctx context.Context, x run) (int, error) {
+	if x.Parents <= 1 || x.Reason != "paused" {
+		return x.Count, nil
+	}
+	var j job
+	err := a.get(ctx, jobPath(x.Job, ""), &j)
+	if follow := j.Definition.Follow; follow != nil && follow.Each {
+		return x.Parents, nil
+	}
+	return 1, err
+}
+
+// followRange reports the redrive of a record that stands for n runs, and may wait for all of them.
+func (c *command) followRange(ctx context.Context, a *api, x run, n int, wait bool) error {
+	result := batchResult{Matched: n, Changed: n}
+	if err := c.reportRedriven(result, ""); err != nil {
+		return err
+	}
+	switch {
+	case wait:
+		w := watchedRuns{late: lateRuns{x.series(): {x.dueTimes()}}, query: url.Values{"job": {x.Job}, "from": {timeParam(x.Due)}}}
+		return c.awaitBatch(ctx, a, w, result)
+	case c.json:
+		return c.printJSON(result)
+	}
+	return nil
+}
