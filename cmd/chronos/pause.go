@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -65,7 +66,7 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 	}
 	defer a.close()
 	for _, id := range ids {
-		var response map[string]any
+		var response json.RawMessage
 		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &response); err != nil {
 			return err
 		}
@@ -76,10 +77,13 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 			continue
 		}
 		var j job
-		if err := a.get(ctx, jobPath(id, ""), &j); err != nil {
+		if err := json.Unmarshal(response, &j); err != nil {
 			return err
 		}
 		if err := c.say("%s", pauseText(c, j)); err != nil {
+			return err
+		}
+		if err := c.reportSkipped(ctx, a, j.skippedIn("")); err != nil {
 			return err
 		}
 	}

@@ -26,6 +26,9 @@ type pausedGroup struct {
 	Failure   *run      `json:"failure"` // nil if that run is repaired or removed
 }
 
+// isByPerson reports whether the pause is not the program's own, and waits for no repair.
+func (g pausedGroup) isByPerson() bool { return g.PausedBy != "" && g.Failed == "" }
+
 // pausedGroupsCommand lists the paused groups of a job.
 func (c *command) pausedGroupsCommand() *cobra.Command {
 	var group string
@@ -130,6 +133,9 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 			err = c.say("group %s of %s %s; the job has %s", fmt.Sprintf("%q", body["group"]), id, result, plural(j.State.PausedGroups, "paused group"))
 		}
 		if err != nil {
+			return err
+		}
+		if err := c.reportSkipped(ctx, a, j.skippedIn(fmt.Sprint(body["group"]))); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,17 +17,20 @@ import (
 // resumeCommand lets the schedules of jobs go on.
 func (c *command) resumeCommand() *cobra.Command {
 	var all bool
-	var note, group string
+	var note, group, before string
 	cmd := &cobra.Command{
 		Use: "resume JOB... | --all", Short: "Let a paused job or group go on",
-		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.",
+		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run, but it prints the command that runs them. The reminders and items that\nthe pause has held start.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.\n\n--groups-before leaves the groups that the program has paused, and those that\nwait for the repair of a failure.",
 		Example: `  chronos resume nightly-report
   chronos resume bookings --group account/17
   chronos resume --all --note "the database moves"
   ` + resumeHeld,
 		ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all"), refuseEmptyFilters(cmd, args, "note")); err != nil {
+			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all"), refuseEmptyFilters(cmd, args, "note", "groups-before")); err != nil {
+				return err
+			}
+			if err := cmp.Or(notBoth(cmd, "groups-before", "all"), notBoth(cmd, "groups-before", "group")); err != nil {
 				return err
 			}
 			switch {
@@ -42,6 +44,9 @@ func (c *command) resumeCommand() *cobra.Command {
 			if err := needsSome("the ID of a job")(cmd, args); err != nil {
 				return err
 			}
+			if before != "" {
+				return explainOlderServer(c.resumeGroups(cmd.Context(), args, before))
+			}
 			if group != "" {
 				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, "is not paused now")
 			}
@@ -51,6 +56,7 @@ func (c *command) resumeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "resume every paused job")
 	cmd.Flags().StringVar(&note, "note", "", "only jobs whose pause has this `TEXT` in its note")
 	cmd.Flags().StringVar(&group, "group", "", "resume only this `GROUP` of the job")
+	cmd.Flags().StringVar(&before, "groups-before", "", "resume the groups that somebody had paused by this `TIME`")
 	return cmd
 }
 
@@ -66,26 +72,69 @@ func (c *command) resumeAll(ctx context.Context, note string) error {
 		return err
 	}
 	defer a.close()
-	n, err := a.resumePaused(ctx, note, func(n int) { c.warn("%d so far", n) })
+	done, err := a.resumePaused(ctx, note, func(n int) { c.warn("%d so far", n) })
+	return c.reportResumed(ctx, a, done, jobsAre(done.N)+" resumed", err)
+}
+
+// resumeGroups resumes the groups of some jobs that somebody had paused by a time.
+func (c *command) resumeGroups(ctx context.Context, ids []string, before string) error {
+	limit, err := c.serverTimeFlag("--groups-before", before)
+	if err != nil {
+		return err
+	}
+	a, err := c.connectToServer()
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	var done resumedMany
+	for _, id := range ids {
+		err = eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"sync": {"true"}}, 0, nil), func(g pausedGroup) error {
+			if !g.isByPerson() || g.PausedAt.After(limit) {
+				return nil
+			}
+			var j job
+			if err := a.call(ctx, http.MethodPost, jobPath(id, ":resume-group"), map[string]any{"group": g.Group}, &j); err != nil {
+				return err
+			}
+			done.add(j.skippedIn(g.Group))
+			return nil
+		})
+		if err != nil {
+			break
+		}
+	}
+	summary := plural(done.N, "group") + " are resumed"
+	if done.N == 1 {
+		summary = "1 group is resumed"
+	}
+	return c.reportResumed(ctx, a, done, summary, err)
+}
+
+// reportResumed prints the result of many resumes, which err may have interrupted.
+func (c *command) reportResumed(ctx context.Context, a *api, done resumedMany, summary string, err error) error {
 	switch {
-	case err != nil && n > 0:
-		return fmt.Errorf("%w; %s resumed, and the same command continues with the rest", err, jobsAre(n))
+	case err != nil && done.N > 0:
+		err = fmt.Errorf("%w; %s, and the same command continues with the rest", err, summary)
 	case err != nil:
 		return err
 	case c.json:
-		return c.printJSON(count{N: n})
+		return c.printJSON(done)
+	default:
+		err = c.say("%s.", summary)
 	}
-	return c.say("%s resumed.", jobsAre(n))
+	return cmp.Or(err, c.reportSkipped(ctx, a, done.Skipped...))
 }
 
-// resumePaused resumes each job whose pause note contains note, and returns their number. It stops at the first failure.
+// resumePaused resumes each job whose pause note contains note. It stops at the first failure.
 // Its requests run side by side, so that the scheduler commits them together. Every ten seconds, it calls report with its count.
-func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (int, error) {
+func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (resumedMany, error) {
 	const reportEvery = 10 * time.Second
 	reported := time.Now()
 	listing, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	var resumed atomic.Int64
+	var mu sync.Mutex // guards done
+	var done resumedMany
 	var requests sync.WaitGroup
 	slots := make(chan struct{}, requestsMax)
 	paused := a.list(listing, "/jobs", url.Values{"paused": {"true"}, "sync": {"true"}}, 0, nil)
@@ -99,16 +148,21 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 		}
 		if time.Since(reported) >= reportEvery {
 			reported = time.Now()
-			report(int(resumed.Load()))
+			mu.Lock()
+			report(done.N)
+			mu.Unlock()
 		}
 		requests.Go(func() {
 			defer func() { <-slots }()
 			var refused *apiError
-			err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job))
+			var resumed job
+			err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, &resumed)
 			isDeleted := errors.As(err, &refused) && refused.Status == http.StatusNotFound
 			switch {
 			case err == nil:
-				resumed.Add(1)
+				mu.Lock()
+				defer mu.Unlock()
+				done.add(resumed.skippedIn(""))
 			case !isDeleted:
 				stop(fmt.Errorf("job %s: %w", j.ID, err))
 			}
@@ -119,7 +173,7 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 	if cause := context.Cause(listing); cause != nil {
 		err = cause
 	}
-	return int(resumed.Load()), err
+	return done, err
 }
 
 func jobsAre(n int) string {
