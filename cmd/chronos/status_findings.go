@@ -26,17 +26,20 @@ var noProgram = finding{
 var storedTroubles = []findings.Code{
 	findings.Restored, findings.RestoreHeld, findings.RestoreLeftOut, findings.PausedByFailure, findings.Blocked, findings.AttemptsFailing,
 	findings.Failing, findings.Overdue, findings.Dropped, findings.Slower, findings.Paused, findings.GroupsPaused,
+	"stalled", "overloaded",
 }
 
 // findings returns the server's findings, most urgent first.
-func (a *api) findings(ctx context.Context) ([]finding, error) {
+func (a *api) findings(ctx context.Context) ([]finding, error) { return a.findingsAt(ctx, "/findings") }
+
+func (a *api) findingsAt(ctx context.Context, path string) ([]finding, error) {
 	var answer struct {
 		Items []struct {
 			finding
 			Repair string `json:"repair"`
 		} `json:"items"`
 	}
-	if err := a.get(ctx, "/findings", &answer); err != nil {
+	if err := a.get(ctx, path, &answer); err != nil {
 		return nil, err
 	}
 	found := []finding{}

@@ -69,6 +69,7 @@ func testTrouble(t *testing.T, trouble troubles.Trouble) {
 		}
 		f := found[0]
 		w.says(exitDone, "status", append(alternatives(f.Repair), f.Text, f.Error, "!Nothing needs attention", "!"+troubles.Payload)...)
+		w.whyAgrees(f)
 		if f.Subject.Kind != "" {
 			w.says(exitDone, "kinds", string(f.Code))
 		}

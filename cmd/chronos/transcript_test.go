@@ -10,7 +10,7 @@ import (
 // asRecorded replaces the times of the simulated clock by those of the recording.
 var asRecorded = strings.NewReplacer(
 	"2000-01-01 01:30", "2026-12-25 00:31", "2000-01-02 01:30", "2026-12-26 00:31",
-	"At 02:30", "At 01:31", "30m ago", "26s ago", "02:00:42", "00:32:20",
+	"At 02:30", "At 01:31", "30m ago", "26s ago", "30 minutes ago", "26 seconds ago", "02:00:42", "00:32:20",
 )
 
 // The incident in docs/runbook.md goes as the page says. A comment in it brings the database back.

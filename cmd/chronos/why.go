@@ -29,6 +29,9 @@ type finding struct {
 	Subject  subject   `json:"subject,omitzero"`
 	Since    time.Time `json:"since,omitzero"`
 	Error    string    `json:"error,omitempty"`
+
+	failure      string // describes a failed run of a server's finding, in place of Error
+	lacksPayload bool   // no redrive can repeat its run
 }
 
 // whyCommand explains what a job does.
@@ -73,7 +76,7 @@ func (c *command) whyCommand() *cobra.Command {
 					Findings []finding `json:"findings"`
 				}{jobID, group, found})
 			}
-			return c.printFindings(found)
+			return c.printFindings(withoutRepeats(found, group == "" && !isExecution(args[0])))
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only about this `GROUP`, such as a customer")
@@ -85,6 +88,11 @@ func (c *command) printFindings(found []finding) error {
 	for _, f := range found {
 		if err := c.paragraph(f.Text, ""); err != nil {
 			return err
+		}
+		if f.failure != "" {
+			if err := c.paragraph(f.failure, "  "); err != nil {
+				return err
+			}
 		}
 		details := append(c.stepLines(f.Steps), f.Output...)
 		if f.Error != "" {
@@ -153,6 +161,9 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if state := j.State; state.Overdue {
 		e.addFinding("overdue", noAdvice, "It is overdue: it had to succeed by %s.", c.formatTime(state.SucceedBy))
 	}
+	if err := e.addVerdict(ctx, a, nil); err != nil {
+		return nil, err
+	}
 	e.aboutNext(len(unfinished)+len(failed)+j.State.Unrepaired > 0 || j.State.Overdue)
 	return e.findings, nil
 }
@@ -168,26 +179,40 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		return nil, err
 	}
 	e := &explanation{command: c, programStopped: a.programStopped}
-	subject := "The " + c.subjectOf(x)
-	switch {
-	case !x.Final:
+	if x.Final { // its job may be gone
+		e.job.ID = x.Job
+	} else {
 		if err := a.get(ctx, jobPath(x.Job, ""), &e.job); err != nil {
 			return nil, err
 		}
 		e.aboutScheduler(cluster)
 		e.aboutPause()
+	}
+	e.aboutRun(x)
+	if err := e.aboutLineOfRun(ctx, a, x); err != nil {
+		return nil, err
+	}
+	err := e.addVerdict(ctx, a, func(f finding) bool { return f.concernsRun(x) })
+	return e.findings, err
+}
+
+// aboutRun says where a run stands.
+func (e *explanation) aboutRun(x run) {
+	subject := "The " + e.command.subjectOf(x)
+	switch {
+	case !x.Final:
 		e.aboutUnfinished(x)
 	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced" && !x.Dismissed:
-		e.addFinding("failed", "fix the cause, then: chronos redrive "+id, "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
-		e.findings[0].Output = x.lastLines()
+		e.addFinding("failed", "fix the cause, then: chronos redrive "+x.ID, "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
+		e.findings[len(e.findings)-1].Output = x.lastLines()
+	case x.neverRan() && !x.Dismissed && x.Reason != "depth":
+		e.addFinding(x.Status, "to run it now: chronos redrive "+x.ID, "%s never ran: %s", subject, sentence(outcomeText(x)))
 	default:
 		e.addFinding(x.Status, noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
 	}
 	last := &e.findings[len(e.findings)-1]
-	last.Execution = id
+	last.Execution = x.ID
 	last.Steps = x.Steps
-	err := e.aboutLineOfRun(ctx, a, x)
-	return e.findings, err
 }
 
 // typicalUnfinished returns a few unfinished runs of a job or group: running ones, and then one for each thing that the

@@ -54,6 +54,7 @@ func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
 	e.addFinding("failed", advice, "%s", sentence(text))
 	added := &e.findings[len(e.findings)-1]
 	added.Execution = failed.ID
+	added.lacksPayload = failed.HasPayload && !keepsPayloads
 	added.Output = failed.lastLines()
 	added.Steps = failed.Steps
 }

@@ -28,7 +28,11 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 	e.aboutPause()
 	if e.job.State.PausedGroups > 0 {
 		pauses := a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
-		if err := eachItem(pauses, e.aboutPausedGroup); err != nil {
+		err := eachItem(pauses, func(p pausedGroup) error {
+			g.isPausedByPerson = p.isByPerson()
+			return e.aboutPausedGroup(p)
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -48,6 +52,9 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 	if err := e.aboutFailuresOfGroup(ctx, a, g); err != nil {
 		return nil, err
 	}
+	if err := e.addVerdict(ctx, a, g.isConcerned); err != nil {
+		return nil, err
+	}
 	if g.schedule != nil {
 		e.job = job{ID: id} // the job's own due times say nothing about the group
 		e.job.State.NextDue = g.schedule.NextDue
@@ -61,6 +68,8 @@ type groupState struct {
 	name                       string
 	schedule                   *groupSchedule // nil if it has none
 	newest, unfinished, failed []run
+	owed                       []run // the newest that a finding counts
+	isPausedByPerson           bool
 }
 
 func (a *api) readGroup(ctx context.Context, j job, group string, keepsPayloads bool) (g groupState, err error) {
@@ -79,6 +88,10 @@ func (a *api) readGroup(ctx context.Context, j job, group string, keepsPayloads 
 		g.unfinished, err = a.runs(ctx, with(scope, "status", "pending"), 1)
 	}
 	if err != nil {
+		return g, err
+	}
+	g.owed, err = a.runs(ctx, with(with(scope, "owed", "true"), "dismissed", "false"), failuresMax)
+	if err != nil && !isUnknownCall(err) {
 		return g, err
 	}
 	g.failed, err = a.unresolvedFailures(ctx, scope, keepsPayloads)
@@ -115,11 +128,11 @@ func (e *explanation) aboutFailuresOfGroup(ctx context.Context, a *api, g groupS
 	}
 	id := g.failed[0].ID
 	if !slices.ContainsFunc(e.findings, func(f finding) bool { return f.Execution == id }) {
-		found, err := e.command.explainRun(ctx, a, id)
-		if err != nil {
+		var x run // fetched again, because lists omit logs and output
+		if err := a.get(ctx, "/executions/"+escaped(id), &x); err != nil {
 			return err
 		}
-		e.findings = append(e.findings, found...)
+		e.aboutRun(x)
 	}
 	if len(g.failed) > 1 {
 		e.addFinding("failed-before", groupCommand("runs", e.job.ID, g.name)+" --failed --verbose", "It has earlier failures that did not run again.")

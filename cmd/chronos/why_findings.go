@@ -1,0 +1,155 @@
+package main
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/findings"
+)
+
+// The server decides what needs attention. "chronos why" shows that verdict first, and its own sentences add the state.
+
+// findingsOfJob returns the server's findings about a job and its kind. An older server has none.
+func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ error) {
+	all, err := a.findings(ctx)
+	if isUnknownCall(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string]bool{}
+	for _, f := range all {
+		s := f.Subject
+		if s.Job == j.ID || (s.Job == "" && s.Kind != "" && s.Kind == j.State.Kind) {
+			found = append(found, f)
+			listed[f.Code] = true
+		}
+	}
+	if len(found) == len(all) {
+		return found, nil
+	}
+	// A finding that names another job, or none, may stand for this job, too.
+	alone, err := a.findingsAt(ctx, "/findings?job="+url.QueryEscape(j.ID))
+	if err != nil && !isUnknownCall(err) {
+		return nil, err
+	}
+	for _, f := range alone {
+		if f.Subject.Job == j.ID && !listed[f.Code] {
+			found = append(found, f)
+		}
+	}
+	return found, nil
+}
+
+// addVerdict puts the server's findings about the job first. Unless applies is nil, it selects among them.
+func (e *explanation) addVerdict(ctx context.Context, a *api, applies func(finding) bool) error {
+	verdict, err := a.findingsOfJob(ctx, e.job)
+	if applies != nil {
+		verdict = slices.DeleteFunc(verdict, func(f finding) bool { return !applies(f) })
+	}
+	e.blocked = e.blocked || len(verdict) > 0
+	e.findings = append(verdict, e.findings...)
+	return err
+}
+
+// concernsRun reports whether a finding about a job bears on one of its runs.
+func (f finding) concernsRun(x run) bool {
+	if f.Subject.Execution == x.ID {
+		return true
+	}
+	isOpen := !x.Dismissed && x.Reason != "replaced"
+	coversGroup := f.Subject.Group == "" || f.Subject.Group == x.Group
+	switch findings.Code(f.Code) {
+	case findings.Failing:
+		return isOpen && coversGroup && slices.Contains(unsuccessful, x.Status)
+	case findings.Dropped, "overloaded":
+		return isOpen && slices.Contains(neverRunStatuses, x.Status)
+	case findings.RestoreLeftOut:
+		return isOpen && x.Reason == "restore"
+	case findings.GroupsPaused:
+		return coversGroup && x.Waiting == "paused"
+	}
+	return coversGroup && !x.Final
+}
+
+// ofSomeGroups has the codes that may count several groups, and say nothing about the others.
+var ofSomeGroups = []findings.Code{findings.Failing, findings.Dropped, findings.RestoreLeftOut, findings.GroupsPaused}
+
+// isConcerned reports whether a finding about a job bears on one of its groups.
+func (g groupState) isConcerned(f finding) bool {
+	code := findings.Code(f.Code)
+	switch {
+	case f.Subject.Group == g.name, f.Subject.Group == "" && !slices.Contains(ofSomeGroups, code):
+		return true
+	case code == findings.GroupsPaused:
+		return f.Subject.Group == "" && g.isPausedByPerson
+	}
+	return slices.ContainsFunc(slices.Concat(g.newest, g.unfinished, g.failed, g.owed), f.concernsRun)
+}
+
+// repeats reports whether a sentence of the command says the same as a finding of the server.
+func (f finding) repeats(verdict finding, ofWholeJob bool) bool {
+	countsFailures := ofWholeJob && verdict.Code == string(findings.Failing)
+	switch f.Code {
+	case "unrepaired", "failed-before":
+		return countsFailures
+	case "failed":
+		return countsFailures || f.Execution == verdict.Execution
+	case "group-failed", "blocked":
+		return f.Execution != "" && f.Execution == verdict.Execution
+	case "group-resume", "blocked-cancel":
+		return verdict.advises(f.Do)
+	case "overdue", "trouble":
+		return f.Code == verdict.Code
+	}
+	return false
+}
+
+// advises reports whether a finding has the command at the end of some advice.
+func (f finding) advises(advice string) bool {
+	_, command, found := strings.Cut(advice, "chronos ")
+	return found && strings.Contains(f.Do+";", "chronos "+command+";")
+}
+
+// withoutRepeats prepares findings for a person, who wants each failure and command once. Programs get all codes.
+func withoutRepeats(found []finding, ofWholeJob bool) []finding {
+	var verdict, own []finding
+	for _, f := range found {
+		if f.Severity != "" {
+			verdict = append(verdict, f)
+			continue
+		}
+		same := slices.IndexFunc(verdict, func(v finding) bool { return f.repeats(v, ofWholeJob) })
+		if slices.ContainsFunc(verdict, func(v finding) bool { return v.advises(f.Do) }) {
+			f.Do = noAdvice
+		}
+		if same < 0 {
+			own = append(own, f)
+			continue
+		}
+		v := &verdict[same]
+		v.Output = append(v.Output, f.Output...)
+		v.Steps = append(v.Steps, f.Steps...)
+		if f.Code == "failed" {
+			v.failure = f.Text
+		}
+		if f.lacksPayload && v.Code == string(findings.Failing) {
+			v.Do = f.Do
+		} else if !ofWholeJob && f.Do != noAdvice {
+			v.Do += "; for this run alone, " + f.Do
+		}
+	}
+	for i, v := range verdict {
+		hasError := func(text string) bool { return strings.Contains(text, firstLine(v.Error)) }
+		if ofWholeJob && v.Do == "chronos why "+v.Subject.Job { // the user has just done that
+			verdict[i].Do = noAdvice
+		}
+		if hasError(v.failure) || slices.ContainsFunc(v.Output, hasError) || slices.ContainsFunc(own, func(f finding) bool { return hasError(f.Text) }) {
+			verdict[i].Error = ""
+		}
+	}
+	return append(verdict, own...)
+}
