@@ -78,7 +78,7 @@ func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Cho
 	}
 	c.others = &search[found]{find: func() (found, error) { return first(s.Jobs(ctx, selector), limit) }}
 	c.survey = &search[backlog.Survey]{find: func() (backlog.Survey, error) { return backlog.Take(ctx, bridge.Of(s)) }}
-	c.findings = &search[FindingCounts]{find: func() (FindingCounts, error) { return countFindings(ctx, s) }}
+	c.findings = searchFindings(ctx, s)
 	return c
 }
 

@@ -76,7 +76,7 @@ func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
 // named returns the entry for the name of a kind, and creates it if needed. Beyond kindsMax, new names share
 // the entry of chronos.KindOther.
 func (w workByKind) named(name string) *kindOfWork {
-	name = strings.ToValidUTF8(name, "\uFFFD") // Prometheus' client panics if a label is not valid UTF-8
+	name = labelOfKind(name)
 	others := len(w.byName)
 	if w.byName[chronos.KindOther] != nil {
 		others--
@@ -89,6 +89,9 @@ func (w workByKind) named(name string) *kindOfWork {
 	}
 	return w.byName[name]
 }
+
+// labelOfKind returns the name of a kind as valid UTF-8, because Prometheus' client panics at any other label.
+func labelOfKind(name string) string { return strings.ToValidUTF8(name, "\uFFFD") }
 
 // ofKinds returns a reader that reports a value for each kind, or nothing while isKnown is false.
 func ofKinds(isKnown func(w *workByKind) bool, value func(k *kindOfWork) float64) reader {
