@@ -18,12 +18,25 @@ groups:
       - alert: ChronosFinding # the verdict of the dashboard and of chronos status
         expr: |
           # Fresh samples come first, because the last one that a stopping process has pushed would count for 5 minutes.
+          (
+            (
+              max by (kind, code, severity) (last_over_time(chronos_kind_findings[2m]))
+              or on (code, severity) max by (kind, code, severity) (last_over_time(chronos_kind_findings[5m]))
+            ) > 0
+            # Kinds that wait for the same slots share one finding, which names them in turns.
+            or max by (kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
+            # A node of an older release reports no kinds. After its upgrade, its alert lasts until that of a kind fires.
+            or on (code, severity) max by (code, severity) (last_over_time(chronos_findings[5m]))
+            or max by (code, severity) (last_over_time(chronos_findings[5m]))
+              and on (code) ALERTS{alertname="ChronosFinding", alertstate="firing", kind=""}
+              unless on (code) ALERTS{alertname="ChronosFinding", alertstate="firing", kind!=""}
+          ) and on (code, severity)
           (max by (code, severity) (last_over_time(chronos_findings[2m])) or max by (code, severity) (last_over_time(chronos_findings[5m]))) > 0
         for: 5m
         labels: {severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#start-here
-          summary: "{{ $value }} findings with the code {{ $labels.code }}: chronos status says what to do"
+          summary: "{{ $value }} findings with the code {{ $labels.code }}{{ with $labels.kind }} in work of kind {{ . }}{{ end }}: chronos status says what to do"
       - alert: ChronosDown
         expr: |
           up{job="chronos"} == 0 # under this name, a target counts even if it has never answered
