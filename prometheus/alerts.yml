@@ -1,3 +1,6 @@
+# This file has the rules of alerts-basic.yml and more, so load only one of the two. The further
+# rules compare fixed numbers, and some of them also fire for a healthy service.
+#
 # The alerts that docs/monitoring.md lists. Adjust their numbers to your jobs. Each node reports the
 # metrics of the whole cluster: if you have several clusters, add the label that tells them apart
 # to each "by" and "on", and to the aggregations without one.

@@ -16,6 +16,12 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
+// The files of rules. The manual tells a new user to load basicRules.
+const (
+	basicRules = "alerts-basic.yml"
+	allRules   = "alerts.yml"
+)
+
 // The trouble begins in this minute of an interruption's story. By then, what the first sample has counted is old.
 const troubleFrom = 20
 
@@ -126,7 +132,7 @@ func TestAlertsAcrossInterruptions(t *testing.T) {
 func testInterruptions(t *testing.T, trouble bool, names ...string) {
 	t.Helper()
 	var alerts []string
-	for _, found := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "alerts.yml"), -1) {
+	for _, found := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, allRules), -1) {
 		alerts = append(alerts, found[1])
 	}
 	firing := func(minute int, names []string) map[string]any {
@@ -152,17 +158,17 @@ func testInterruptions(t *testing.T, trouble bool, names ...string) {
 			"name": fmt.Sprintf("%s, trouble: %t", name, trouble), "interval": "1m", "input_series": in.series(trouble), "promql_expr_test": checks,
 		})
 	}
-	testRules(t, tests...)
+	testRules(t, allRules, tests...)
 }
 
-// testRules runs unit tests of promtool with alerts.yml.
-func testRules(t *testing.T, tests ...map[string]any) {
+// testRules runs unit tests of promtool with a file of rules.
+func testRules(t *testing.T, file string, tests ...map[string]any) {
 	t.Helper()
 	tool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool is not installed")
 	}
-	rules, err := filepath.Abs("alerts.yml")
+	rules, err := filepath.Abs(file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@
 // Some metrics describe one node: sum them over the instances. Others describe the whole cluster,
 // and every node reports them: take the maximum. The page about [telemetry] lists both. The
 // directory of this package has a dashboard for Grafana (grafana.json) and alert rules
-// (alerts.yml).
+// (alerts-basic.yml, or alerts.yml for further rules with fixed thresholds).
 //
 // The number of series is limited: by the handlers that your program registers, by 300 kinds of
 // work and, for series of single jobs, by Options.MaxJobs.

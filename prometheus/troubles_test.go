@@ -2,6 +2,7 @@ package chronosprom_test
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ type recording struct {
 // record plays a service with a collector, and returns what play has sampled.
 func record(t *testing.T, play func(*troubles.Service, *recording)) *recording {
 	t.Helper()
-	r := &recording{registry: prometheus.NewRegistry(), rules: read(t, "alerts.yml"), values: map[string][]string{}}
+	r := &recording{registry: prometheus.NewRegistry(), rules: read(t, allRules), values: map[string][]string{}}
 	c := chronosprom.New(chronosprom.Options{})
 	r.registry.MustRegister(c)
 	troubles.Play(t, chronos.Options{Around: []chronos.Around{c.Around}}, func(s *troubles.Service) {
@@ -88,18 +89,22 @@ func (r *recording) expect(expr string, series ...string) map[string]any {
 	return map[string]any{"expr": expr, "eval_time": fmt.Sprint(r.minutes-1, "m"), "exp_samples": samples}
 }
 
-// check lets Prometheus evaluate the rules with the recording.
-func (r *recording) check(t *testing.T, checks ...map[string]any) {
+// check lets Prometheus evaluate a file of rules with the recording.
+func (r *recording) check(t *testing.T, file string, checks ...map[string]any) {
 	t.Helper()
 	var input []map[string]string
+	rules := read(t, file)
 	for series, values := range r.values {
+		if name, _, _ := strings.Cut(series, "{"); !strings.Contains(rules, name) {
+			continue
+		}
 		input = append(input, map[string]string{"series": series, "values": strings.Join(values, " ")})
 	}
-	testRules(t, map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": checks})
+	testRules(t, file, map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": checks})
 }
 
 func TestTroublesRaiseAnAlertUntilTheirRepair(t *testing.T) {
-	const firing = `group by (code, severity) (ALERTS{alertname="ChronosFinding", alertstate="firing"})`
+	const firing = `count by (code, severity) (ALERTS{alertname="ChronosFinding", alertstate="firing"})`
 	routing := map[chronos.Severity]string{chronos.SeverityCritical: "page", chronos.SeverityWarning: "ticket"}
 	for some := range slices.Chunk(troubles.All, testlong.Size(11, 1)) {
 		trouble := some[0]
@@ -118,13 +123,35 @@ func TestTroublesRaiseAnAlertUntilTheirRepair(t *testing.T) {
 				r.sampleFor(s, 20*time.Minute) // the rules about counters look back for 15 minutes
 				checks = append(checks, r.expect("ALERTS"))
 			})
-			r.check(t, checks...)
+			r.check(t, allRules, checks...)
+			r.check(t, basicRules, checks[:2]...)
 		})
 	}
 }
 
-// byNumbers has the alerts that healthy services raise, because these rules compare a number and do not ask whether a
-// delay is planned. None of them pages.
+func TestSecondBrokenKindRaisesItsOwnAlert(t *testing.T) {
+	const firing = `count by (kind) (ALERTS{alertstate="firing"})`
+	var checks []map[string]any
+	r := record(t, func(s *troubles.Service, r *recording) {
+		var want []string
+		for _, kind := range []string{"mail", "payout"} {
+			s.Must(s.Handle(kind, func(context.Context, chronos.Execution) error { return chronos.Permanent(troubles.ErrRefused) }))
+			s.MustPut(chronos.Job{ID: kind, Handler: kind})
+			s.MustTrigger(kind, chronos.TriggerRequest{})
+			r.sampleFor(s, 6*time.Minute)
+			want = append(want, fmt.Sprintf("{kind=%q}", kind))
+			checks = append(checks, r.expect(firing, want...))
+		}
+		_, err := s.DismissAll(s.Ctx, chronos.Query{Job: "mail"})
+		s.Must(err)
+		r.sampleFor(s, time.Minute)
+		checks = append(checks, r.expect(firing, `{kind="payout"}`))
+	})
+	r.check(t, basicRules, checks...)
+}
+
+// byNumbers has the alerts of allRules that healthy services raise, because these rules compare a number and do not ask
+// whether a delay is planned. None of them pages.
 var byNumbers = map[string][]string{
 	"a busy queue with retries that succeed": {"ChronosLate"},
 	"reminders for tomorrow":                 {"ChronosLate"},
@@ -135,6 +162,7 @@ var byNumbers = map[string][]string{
 
 func TestAlertsOfHealthyServices(t *testing.T) {
 	testlong.SkipUnlessAsked(t)
+	const everFired = `group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1d]))`
 	for _, healthy := range troubles.Healthy {
 		t.Run(healthy.Name, func(t *testing.T) {
 			r := record(t, func(s *troubles.Service, r *recording) {
@@ -149,7 +177,8 @@ func TestAlertsOfHealthyServices(t *testing.T) {
 			for _, name := range byNumbers[healthy.Name] {
 				want = append(want, fmt.Sprintf("{alertname=%q}", name))
 			}
-			r.check(t, r.expect(`group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1d]))`, want...))
+			t.Run("basic", func(t *testing.T) { r.check(t, basicRules, r.expect(everFired)) })
+			t.Run("all", func(t *testing.T) { r.check(t, allRules, r.expect(everFired, want...)) })
 		})
 	}
 }

@@ -80,7 +80,7 @@ func teams(f failures) any {
 
 // alertmanager returns the body for POST /api/v2/alerts of Alertmanager. A job that fails again is the
 // same alert, because the labels are the same. It ends a day after the last failure. For alerts that
-// end with the next success, use the rules in prometheus/alerts.yml.
+// end with the next success, use the rules in prometheus/alerts-basic.yml.
 func alertmanager(f failures) any {
 	alerts := []object{}
 	for _, p := range f.first {

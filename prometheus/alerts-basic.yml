@@ -1,0 +1,72 @@
+# The alerts to begin with. ChronosFinding reports what Chronos finds itself, and the other rules
+# report a scheduler that cannot tell you. alerts.yml has the same rules and more, so load only one
+# of the two files.
+#
+# Each node reports the metrics of the whole cluster: if you have several clusters, add the label
+# that tells them apart to each "by" and "on".
+groups:
+  - name: chronos
+    rules:
+      - alert: ChronosFinding # the verdict of the dashboard and of chronos status
+        expr: |
+          # Fresh samples come first, because the last one that a stopping process has pushed would count for 5 minutes.
+          (
+            (
+              max by (kind, code, severity) (last_over_time(chronos_kind_findings[2m]))
+              or on (code, severity) max by (kind, code, severity) (last_over_time(chronos_kind_findings[5m]))
+            ) > 0
+            # Kinds that wait for the same slots share one finding, which names them in turns.
+            or max by (kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
+            # A node of an older release reports no kinds. After its upgrade, its alert lasts until that of a kind fires.
+            or on (code, severity) max by (code, severity) (last_over_time(chronos_findings[5m]))
+            or max by (code, severity) (last_over_time(chronos_findings[5m]))
+              and on (code) ALERTS{alertname="ChronosFinding", alertstate="firing", kind=""}
+              unless on (code) ALERTS{alertname="ChronosFinding", alertstate="firing", kind!=""}
+          ) and on (code, severity)
+          (max by (code, severity) (last_over_time(chronos_findings[2m])) or max by (code, severity) (last_over_time(chronos_findings[5m]))) > 0
+        for: 5m
+        labels: {severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'}
+        annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#start-here
+          summary: "{{ $value }} findings with the code {{ $labels.code }}{{ with $labels.kind }} in work of kind {{ . }}{{ end }}: chronos status says what to do"
+      - alert: ChronosDown
+        expr: |
+          up{job="chronos"} == 0 # under this name, a target counts even if it has never answered
+          or up == 0 and on (job, instance) last_over_time(chronos_ready[1d])
+          # All instances are down, and none keeps its name for 5 minutes.
+          or max by (job) (up{job="chronos"}) == 0 unless on () (up{job="chronos"} == 0 and up{job="chronos"} offset 5m == 0)
+          # A Pushgateway keeps the metrics of a node that is gone.
+          or time() - push_time_seconds > 300 and on (job, instance) chronos_ready
+          # Pushed metrics have no "up", and a deployment may replace each name. A cluster knows whether it misses a
+          # node. Without a cluster, the job must have as many nodes as usual.
+          or group by (job) (last_over_time(chronos_ready[1h])) unless on (job) up unless on (job) (
+            max by (job) (chronos_members_down)
+            or quantile_over_time(0.5, count by (job) (chronos_ready)[2h:1m]) - count by (job) (chronos_ready)
+          ) < 1
+          or on () (absent(up{job="chronos"}) unless on () chronos_ready)
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
+          summary: >-
+            {{ if and $labels.instance $value }}{{ $labels.instance }} has stopped pushing
+            {{- else if $labels.instance }}{{ $labels.instance }} is not scraped
+            {{- else if $value }}the metrics of a node are missing{{ else }}no instance is scraped{{ end }}
+      - alert: ChronosRestarting # a process that crashes again and again is never down for 5 minutes
+        expr: |
+          changes(chronos_start_timestamp_seconds[30m]) > 3
+          and last_over_time(chronos_start_timestamp_seconds[30m]) > time() - 600
+        labels: {severity: page}
+        annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes: read its log, and chronos changes --kind deployed"
+      - alert: ChronosNotReady
+        expr: |
+          (chronos_ready or last_over_time(chronos_ready[4m]) and on (job, instance) up == 0) == 0
+          # The last sample that a stopping process has pushed counts for 5 minutes, while its successor is ready.
+          unless (time() - timestamp(chronos_ready) > 75 unless on (job, instance) up and on (job) chronos_ready == 1)
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
+          summary: "{{ $labels.instance }} does not accept writes"
