@@ -16,10 +16,9 @@ func (c *command) dismissCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dismiss EXECUTION | [JOB] --all", Short: "Note that failed or dropped runs need no repair",
 		Long: `Note that one execution needs no repair, or with --all each one that is
-selected. --all selects what "chronos redrive" would run: the runs that have
-failed, timed out or were lost, or with --never-ran the due times that were
-skipped, missed or dropped. Without --never-ran and --owed, --status selects
-each run with that status.
+selected. That applies to runs that have failed, timed out or were lost, and to
+those that were skipped, missed or dropped. With --owed or --never-ran, it
+selects what "chronos redrive" would run.
 
 A dismissed run needs no attention, and raises no alert. It stays in "chronos
 runs". "chronos redrive" runs it only by its ID, or with --dismissed. A pause
@@ -41,7 +40,7 @@ that it has caused stays. "chronos changes" says who has dismissed it.`,
 			return explainOlderServer(c.dismissOne(cmd.Context(), &f, args[0]))
 		},
 	}
-	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
+	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "only runs with this `STATUS`, such as failed or missed; can be repeated")
 	c.addRaiseLevel(cmd)
 	return cmd
 }
@@ -75,11 +74,16 @@ func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error 
 		return err
 	}
 	defer a.close()
-	selected, err := c.selectBatch(ctx, a, with(query, "dismissed", "false"), unsuccessful)
+	likeRedrive := f.neverRan || f.owed // a finding offers both commands for the same runs
+	statuses := f.allowed
+	if likeRedrive {
+		statuses = unsuccessful
+	}
+	selected, err := c.selectBatch(ctx, a, with(query, "dismissed", "false"), statuses)
 	if err != nil {
 		return err
 	}
-	if f.neverRan || f.owed || len(f.statuses) == 0 { // a finding offers both commands for the same runs
+	if likeRedrive {
 		if err := a.leaveOutSettled(ctx, &selected); err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func TestNeverRanCountsDueTimes(t *testing.T) {
 			b.mended = true
 			b.pauseFor("book", 5)
 			b.says(exitDone, "runs book --never-ran --owed", "skipped")
-			b.says(exitDone, verb+" book --all", "no run")
+			b.says(exitDone, "redrive book --all", "no run")
 			b.says(exitDone, verb+" book --all --owed", "no run")
 			b.says(exitDone, verb+" book --all --owed --origin trigger --status skipped --status missed", "no run")
 			b.says(exitUsage, verb+" book --all --never-ran --status failed", "--never-ran")
@@ -88,9 +88,9 @@ func TestFailureOfACustomerWhoHasLeft(t *testing.T) {
 		b.subscribe("ann", "* * * * *")
 		time.Sleep(61 * time.Second)
 		b.says(exitDone, "unschedule book --group ann")
-		for _, verb := range []string{"redrive", "dismiss"} {
-			b.says(exitDone, verb+" book --all --dry-run", "0 runs are selected", "1 run is left out")
-		}
+		b.says(exitDone, "redrive book --all --dry-run", "0 runs are selected", "1 run is left out")
+		b.says(exitDone, "dismiss book --all --owed --dry-run", "0 runs are selected")
+		b.says(exitDone, "dismiss book --all --dry-run", "1 run is selected")
 		b.says(exitBad, "redrive --wait "+b.newestID(), "the bank is down")
 	})
 }

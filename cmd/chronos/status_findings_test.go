@@ -137,6 +137,6 @@ func TestStatusThatCannotReadTheJobsFailsWithItsFirstFinding(t *testing.T) {
 	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
 		b.withoutRoute("/jobs:summary").says(exitFailed, "status", "!Nothing needs attention")
 		b.book(chronos.TriggerRequest{Group: "ann"}, "one")
-		b.withoutRoute("/jobs:summary").says(exitFailed, "status", "1 execution of job book failed")
+		b.withoutRoute("/jobs:summary").says(exitFailed, "status", `1 execution of group "ann" of job book failed`)
 	})
 }

@@ -54,6 +54,35 @@ func TestRepairsOfAnOutageWorkAsPrinted(t *testing.T) {
 	}
 }
 
+// Each command in a repair that changes something ends the finding, when it runs as printed.
+func TestEachPrintedRepairEndsItsFinding(t *testing.T) {
+	changing := regexp.MustCompile("chronos (redrive|dismiss|resume|retry|cancel|trigger) [^;]*")
+	for _, trouble := range troubles.All {
+		t.Run(trouble.Name, func(t *testing.T) {
+			for n, offered := 0, 1; n < offered; n++ {
+				troubles.Play(t, chronos.Options{Logger: quiet}, func(s *troubles.Service) {
+					trouble.Cause(s)
+					w := terminalOf(s.T, s.Scheduler)
+					commands := changing.FindAllString(w.statusFindings()[0].Repair, -1)
+					offered = len(commands)
+					if offered == 0 {
+						return
+					}
+					s.Fix()
+					w.want(exitDone, shellWords(commands[n])[1:]...)
+					s.Pass(troubles.EndsWithin)
+					goesOnWithoutTheItem := trouble.Code == "blocked" && strings.Contains(commands[n], "resume")
+					for _, f := range w.statusFindings() {
+						if !goesOnWithoutTheItem || f.Code != "failing" {
+							s.T.Errorf("after %s: %+v", commands[n], f)
+						}
+					}
+				})
+			}
+		})
+	}
+}
+
 // shellWords splits a command line whose words may be in single quotes.
 func shellWords(line string) (words []string) {
 	for _, word := range regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1) {

@@ -80,7 +80,7 @@ type Narrowing struct {
 // KeepsUnrepaired reports whether every unrepaired failure meets the conditions.
 func (n Narrowing) KeepsUnrepaired() bool {
 	isTrue := func(b *bool) bool { return b != nil && *b }
-	hasNoOthers := n == Narrowing{Replaced: n.Replaced, Dismissed: n.Dismissed}
+	hasNoOthers := n == Narrowing{Replaced: n.Replaced, Dismissed: n.Dismissed, Wanted: n.Wanted, Owed: n.Owed}
 	return hasNoOthers && !isTrue(n.Replaced) && !isTrue(n.Dismissed)
 }
 

@@ -127,7 +127,7 @@ func (l *look) checkFailed(j *job) {
 		l.add(&Finding{
 			Code: Failing, Severity: Critical, Subject: j.subject(""), Since: timeOf(f.lostLastRunAt),
 			Text:   sentence("the last run of job %s failed %s", j.id, ago(l.age(f.lostLastRunAt))),
-			Repair: "fix the cause, then: chronos trigger " + j.id + "; or accept it: chronos dismiss " + j.id + " --all",
+			Repair: "fix the cause, then: chronos trigger " + j.id + "; or accept it: chronos dismiss " + j.id + " --all --owed",
 		})
 	case f.runsListed > 1 && f.newestRun != nil:
 		l.checkRelapses(f.newestRun)
@@ -161,18 +161,19 @@ func (l *look) unrepaired(j *job) *Finding {
 		owner += fmt.Sprintf(", for %d of its %d schedules,", t.schedules, j.state.GroupSchedules)
 	}
 	f.Text = sentence("%s of %s failed%s", l.amount(t.tally, "execution"), owner, l.when(t.tally))
-	selected := j.id + " --all"
+	commands := redriveOrDismiss(j.id + " --all --owed")
 	switch {
 	case t.count == 1 && (t.hasOwnRun || t.schedules > 0) && (!l.isCut || j.hasOnlyRepeatedRuns()):
-		selected = t.subject.Execution
+		commands = redriveOrDismiss(t.subject.Execution)
+		f.isLastRun = !j.needsEachRun()
 		f.Text = sentence("%s of %s failed%s", j.nameOfFailedRun(), owner, l.when(t.tally))
-	case !j.isPlainQueue() || j.hasEndedByRestore: // --all alone would take more
-		selected += " --owed"
+	case j.isPlainQueue() && !j.hasEndedByRestore: // each failure counts, but a dismissal also takes what never ran
+		commands = redriveOrDismiss(j.id+" --all") + " --owed"
 	}
-	f.Repair = "fix the cause, then: " + redriveOrDismiss(selected)
+	f.Repair = "fix the cause, then: " + commands
 	if t.hasOtherErrors {
 		f.pattern = ""
-		f.Repair = "fix the causes, which --dry-run lists, then: " + redriveOrDismiss(selected)
+		f.Repair = "fix the causes, which --dry-run lists, then: " + commands
 	}
 	return f
 }

@@ -14,6 +14,7 @@
 package findings
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -33,6 +34,7 @@ type Finding struct {
 	ofWholeJob   bool   // it can explain the findings of all groups of its job
 	isRetried    bool   // its execution is one of those that AttemptsFailing counts
 	isOwed       bool   // it is about owed work, which has a repair of its own
+	isLastRun    bool   // its only failure is the newest run of a schedule
 	isRelapse    bool   // later runs have made up for its failure
 	isWidespread bool   // it stands for many jobs or groups of its kind
 	pattern      string // of Error, as Query.ErrorGroup takes it
@@ -113,17 +115,15 @@ func (f *Finder) look(node Node, atWork bool) (*look, error) {
 	return l, nil
 }
 
-// setBeginnings gives each finding without a Since the time at which a look has first seen it.
+// setBeginnings gives each finding without a Since the time at which a look has first seen it. One about the newest
+// failure of a schedule keeps the time of the first that a look has seen.
 func (f *Finder) setBeginnings(l *look) {
 	firstSeen := map[identity]time.Time{}
 	for _, one := range l.found {
-		if !one.Since.IsZero() {
+		if !one.Since.IsZero() && !one.isRelapse && !one.isLastRun {
 			continue
 		}
-		one.Since = f.firstSeen[one.identity()]
-		if one.Since.IsZero() {
-			one.Since = timeOf(l.now)
-		}
+		one.Since = cmp.Or(f.firstSeen[one.identity()], one.Since, timeOf(l.now))
 		firstSeen[one.identity()] = one.Since
 	}
 	f.firstSeen = firstSeen

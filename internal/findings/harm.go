@@ -19,18 +19,29 @@ func (j *job) isMuchOfSchedules(groups int) bool {
 	return isLargeShare(groups, max(int(j.state.GroupSchedules)-groups, 0))
 }
 
-// weighGroups makes warnings of the findings about single groups, if those are few of their job's schedules.
+// weighGroups makes warnings of the findings about single groups, if those are few of their job's schedules, or if
+// most of the job's work gets done beside them.
 func (l *look) weighGroups() {
 	troubled := map[string]map[string]bool{}
+	since := map[string]int64{} // of the newest
 	ofGroups := slices.DeleteFunc(slices.Clone(l.found), func(f *Finding) bool { return f.identity().group == "" })
 	for _, f := range ofGroups {
 		if troubled[f.Subject.Job] == nil {
 			troubled[f.Subject.Job] = map[string]bool{}
 		}
 		troubled[f.Subject.Job][f.Subject.Group] = true
+		since[f.Subject.Job] = max(since[f.Subject.Job], f.Since.UnixNano())
+	}
+	isWide := map[string]bool{}
+	for id, groups := range troubled {
+		if j := l.job(id); j.state.GroupSchedules > 0 {
+			isWide[id] = len(groups) >= rememberedMax || j.isMuchOfSchedules(len(groups))
+		} else {
+			isWide[id] = isLargeShare(max(len(groups), j.unfinished()), l.successesSince(j, since[id]))
+		}
 	}
 	for _, f := range ofGroups {
-		if groups := len(troubled[f.Subject.Job]); groups < rememberedMax && !l.job(f.Subject.Job).isMuchOfSchedules(groups) {
+		if !isWide[f.Subject.Job] {
 			f.Severity = Warning
 		}
 	}

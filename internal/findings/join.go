@@ -131,6 +131,8 @@ func repairOfAll(alike []*Finding) string {
 		all += " --all"
 		if !slices.ContainsFunc(alike, func(f *Finding) bool { return f.isRelapse }) {
 			all += " --owed"
+		} else { // a dismissal would also take what never ran
+			all += " --status failed --status timed_out --status lost"
 		}
 		all += " --since " + oldest.Since.Format(time.RFC3339)
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen

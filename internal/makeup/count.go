@@ -21,16 +21,12 @@ func CountRuns(r *store.Reader, schedules *schedule.Cache, id string, due store.
 	case x.RangeCount <= 1:
 		return 1, nil
 	}
-	var backfills []*store.BackfillCount
-	timings, err := timingsOf(r, job, x)
-	if err == nil && x.Group == "" {
-		backfills, err = r.Backfills(job)
-	}
+	found, err := readRange(r, job, exec)
 	if err != nil {
 		return 0, err
 	}
-	for _, at := range dueTimesOf(schedules, job, x, timings) {
-		if due.Has(at) && !store.IsBackfilled(backfills, at, at) {
+	for _, at := range dueTimesOf(schedules, job, x, found.timings) {
+		if due.Has(at) && found.isOpen(at) {
 			n++
 		}
 	}

@@ -41,7 +41,7 @@ func TestRepairTouchesWhatTheFindingCounts(t *testing.T) {
 			s.Pass(time.Second)
 
 			f := want(s.T, s.Scheduler, "failing job")[0]
-			ctx := bridge.WithScope(s.Ctx, func(s *bridge.Scope) { s.Narrowing.Owed = strings.Contains(f.Repair, "--owed") })
+			ctx := bridge.WithScope(s.Ctx, func(s *bridge.Scope) { s.Narrowing.Owed = strings.Contains(f.Repair, "--owed;") })
 			touched, err := s.DismissAll(ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed})
 			if err != nil || !strings.HasPrefix(f.Text, fmt.Sprint(touched, " executions")) || f.Since.Hour() != 0 {
 				t.Errorf("mixture %d: the dismissal takes %d of %+v: %v", n, touched, f, err)

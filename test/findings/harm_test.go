@@ -156,3 +156,14 @@ func TestPeakIsCriticalOnlyIfItLasts(t *testing.T) {
 		wantLooks(s, time.Hour, "w")
 	})
 }
+
+func TestBlockedGroupIsAWarningBesideOthersThatWork(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Group == "g0" }))
+		s.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 99, Initial: time.Minute}})
+		enqueue(s.Node, "job", 2, 1)
+		wantLooks(s, 10*time.Minute, "c")
+		enqueue(s.Node, "job", 20, 10)
+		wantLooks(s, 10*time.Minute, "w")
+	})
+}

@@ -126,7 +126,9 @@ func sleepForDays(ctx context.Context, _ chronos.Execution) error {
 }
 
 func (s *Service) breakDown() { s.isBroken.Store(true) }
-func (s *Service) fix()       { s.isBroken.Store(false) }
+
+// Fix ends the outside cause of a trouble.
+func (s *Service) Fix() { s.isBroken.Store(false) }
 
 // enqueue triggers a job n times, each with a payload.
 func (s *Service) enqueue(job string, n int, request chronos.TriggerRequest) {
@@ -166,17 +168,17 @@ func (s *Service) subject() chronos.Subject {
 }
 
 func (s *Service) fixAndCancel() {
-	s.fix()
+	s.Fix()
 	s.Must(s.Cancel(s.Ctx, s.subject().Execution))
 }
 
 func (s *Service) fixAndRedrive() {
-	s.fix()
+	s.Fix()
 	s.must(s.Redrive(s.Ctx, s.subject().Execution))
 }
 
 func (s *Service) fixAndRetry() {
-	s.fix()
+	s.Fix()
 	s.must(s.RetryNow(s.Ctx, chronos.Query{Job: s.subject().Job}))
 }
 

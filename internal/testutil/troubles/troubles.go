@@ -76,7 +76,7 @@ var All = []Trouble{
 			s.breakDown()
 			s.enqueue("mail", 1, plain)
 			s.Pass(time.Second)
-			s.fix()
+			s.Fix()
 			s.enqueue("mail", 20, plain)
 			s.Pass(25 * time.Minute)
 		},
@@ -213,7 +213,7 @@ var All = []Trouble{
 			s.Pass(20 * time.Minute)
 		},
 		Repair: func(s *Service) {
-			s.fix()
+			s.Fix()
 			s.resume()
 		},
 	},
@@ -236,7 +236,7 @@ var All = []Trouble{
 			s.Pass(42 * time.Hour)
 		},
 		Repair: func(s *Service) {
-			s.fix()
+			s.Fix()
 			s.MustTrigger("payout", plain)
 		},
 	},
@@ -248,7 +248,7 @@ var All = []Trouble{
 			s.must(s.Schedule(s.Ctx, "digest", "acme", weekly, []byte(Payload)))
 			s.breakDown()
 			s.Pass(2 * time.Hour)
-			s.fix()
+			s.Fix()
 			s.enqueue("digest", 1, plain)
 			s.Pass(2 * day)
 		},
@@ -262,7 +262,7 @@ var All = []Trouble{
 			s.breakDown()
 			s.enqueue("mail", 5, plain)
 			s.Pass(time.Minute)
-			s.fix()
+			s.Fix()
 			s.enqueue("mail", 5, plain)
 			s.Pass(15 * time.Minute)
 		},
@@ -274,7 +274,8 @@ var All = []Trouble{
 		Name: "a mail has bounced, and is dismissed",
 		Code: "failing", Severity: warning, Job: "mail", HasError: true,
 		Cause: func(s *Service) {
-			s.define(chronos.Job{ID: "mail", Parallel: 4}, refuse)
+			s.define(chronos.Job{ID: "mail", Parallel: 4}, s.whileBroken(refuse))
+			s.breakDown()
 			s.enqueue("mail", 1, plain)
 			s.Pass(2 * time.Hour)
 		},
@@ -284,7 +285,8 @@ var All = []Trouble{
 		Name: "a failed last run is dismissed",
 		Code: "failing", Severity: critical, Job: "payout", HasError: true,
 		Cause: func(s *Service) {
-			s.define(chronos.Job{ID: "payout", Schedule: weekly}, refuse)
+			s.define(chronos.Job{ID: "payout", Schedule: weekly}, s.whileBroken(refuse))
+			s.breakDown()
 			s.Pass(2 * time.Hour)
 		},
 		Repair: (*Service).dismiss,
@@ -434,7 +436,7 @@ var All = []Trouble{
 			s.enqueue("orders", 50, ofAcme)
 			s.Pass(20 * time.Minute)
 		},
-		Repair: (*Service).fix,
+		Repair: (*Service).Fix,
 	},
 	{
 		Name: "a pause has skipped the bills of customers",
@@ -457,7 +459,7 @@ var All = []Trouble{
 			s.Pass(60 * time.Hour)
 		},
 		Repair: func(s *Service) {
-			s.fix()
+			s.Fix()
 			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "invoice"}))
 		},
 	},
@@ -525,7 +527,7 @@ var All = []Trouble{
 			s.breakDown()
 			s.Pass(20 * time.Minute)
 		},
-		Repair: (*Service).fix,
+		Repair: (*Service).Fix,
 	},
 }
 
