@@ -166,6 +166,14 @@ week: # examples/shop goes through eight troubles in a random order, on SQLite a
 guest: # the shop with payloads of 1 to 200 KB, in 256 MiB on a volume of 1 GiB, alone and as three nodes; needs root
 	$(WEEK) -run TestGuest -exec 'unshare --mount' $(WEEKFLAGS)
 
+.PHONY: field pause-cost
+field: # how the findings judge healthy services and incidents that are modeled on other projects
+	$(GO) test ./findings/field -tags campaign -count=1 -timeout 1h -v
+
+BILLS ?= 1000000
+pause-cost: # a pause across one due time of BILLS customers and its repair, beside their ordinary run
+	$(GO) test ./billing -tags campaign -count=1 -timeout 2h -v -run TestCostOfAPause -customers $(BILLS)
+
 ## Upgrades
 
 PREVIOUS ?= 6e796a7

@@ -30,6 +30,7 @@ jobs:
           - week
           - guest
           - year
+          - field
           - oracle replay sim
           - mutants
           - fuzz

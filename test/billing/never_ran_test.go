@@ -3,6 +3,7 @@ package billing
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var billing = chronos.Job{Misfire: chronos.MisfireAll}
@@ -366,5 +368,34 @@ func TestManySmallBackfillsSettleARange(t *testing.T) {
 			_, err := s.Redrive(s.Ctx, x.ID)
 			rig.WantError(s.T, err, chronos.ErrConflict)
 		}
+	})
+}
+
+func TestBillsThatAnOlderReleaseHasSkipped(t *testing.T) {
+	t.Parallel()
+	rig.PassesDays(t)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level7 })
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		s := shop{Node: r}
+		s.MustPut(billing)
+		s.Start()
+		for _, name := range []string{"ada", "bob"} {
+			s.of(name).schedule(hourly, name)
+		}
+		s.Must(s.PauseGroup(s.Ctx, "job", "bob", "holiday"))
+		s.pauseUntil("02:30:00")
+		s.StopFor(time.Second)
+		if _, err := s.RedriveAll(s.Ctx, neverRan); !errors.Is(err, chronos.ErrInvalid) {
+			s.T.Errorf("beside an older release: %v", err)
+		}
+
+		rig.AdjustRaft(s.T, func(c *raftfsm.Config) { c.MaxLevel = 0 })
+		s.StopFor(time.Second)
+		s.MustHandle(rig.Succeed)
+		s.Start()
+		s.wantOwed("2 due times")
+		s.wantRedriven(neverRan, 2)
+		s.wantRuns("01:00 ada, 02:00 ada")
+		s.wantOwed("")
 	})
 }
