@@ -159,7 +159,7 @@ type RestoreOptions struct {
 	// restarts do not end the pause. A job that the backup does not have is not paused when your program creates it.
 	//
 	// As in any pause, triggers wait, and due times are skipped. With CarryOn, that includes the due times
-	// since the backup. Backfill runs them.
+	// since the backup. RedriveAll with Query.NeverRan runs them.
 	Hold bool
 }
 

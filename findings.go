@@ -28,27 +28,33 @@ type Finding struct {
 // They are stable, and later releases may add some.
 //
 // The thresholds depend on a job's usual duration, which is that of the longest successful attempt among its last 20
-// executions. For items, and for new jobs without a timeout, the last week of their [Kind] counts, too. A long wait is
-// five minutes, or twice the usual duration if that is longer.
+// executions. The last week of its [Kind] counts too, for items, for new jobs without a timeout, and for a job that has
+// its kind to itself. A long wait is five minutes, or twice the usual duration if that is longer.
+//
+// Failures are critical from a share of 40 %: of a schedule's runs in a day (at most the last 12), of a job's schedules of
+// groups, or of its newest items.
 //
 //   - hung: an attempt has run for ten minutes and for three times the usual duration, or has blocked its job's
 //     schedule for a long wait. [Progress], a checkpoint or a step restarts that time. Without a usual duration, the
-//     limit is Job.Timeout plus ten minutes; for a job without a timeout that reports progress, it is an hour.
-//   - schedule-blocked, parallel-full: the condition has lasted for a long wait. Without a usual duration, an attempt
-//     with a timeout or with progress counts toward parallel-full only if it is hung or is a retry.
+//     limit after progress is an hour. No attempt is hung before Job.Timeout plus ten minutes.
+//   - schedule-blocked, parallel-full: the condition has lasted for a long wait. An attempt within its timeout, or with
+//     progress and no usual duration, counts toward parallel-full only if it is hung or is a retry.
 //   - attempts-failing: ten attempts of at least three executions have failed in a row, or most of the recent attempts,
 //     or the attempts of most jobs of a kind (at least ten). A single execution counts after five minutes if it has
 //     failed five times, has failed three times while nothing else succeeded, or blocks the schedule.
-//   - failing: the last run of a schedule has failed, however long ago. A failed item counts for 24 hours, unless it is
-//     redriven or dismissed. So do earlier runs with MisfireAll, and earlier runs of the job's own schedule if the job
-//     has EveryNode, Parallel or schedules of groups.
-//   - dropped: within 24 hours, work exceeded a buffer, a deadline or a catch-up limit, or items with payloads were
-//     skipped although neither Job.TriggerOverlap nor the trigger chose that. Due times that the misfire policy leaves
-//     out count for an hour, if the outage lasted an hour or the job has not run since. A redrive, backfill or
-//     dismissal ends the finding.
+//   - failing: an item or a run of owed work (docs/policies.md#owed-work) has failed, or the last run of a schedule,
+//     however long ago. A single failure of a schedule that is due at least every 15 minutes waits for the next run.
+//     Failures that have come back count until four runs in a row have succeeded.
+//   - dropped: owed work did not run, work exceeded a buffer, a deadline or a catch-up limit, or items with payloads were
+//     skipped although neither Job.TriggerOverlap nor the trigger chose that. A redrive, backfill or dismissal ends the
+//     finding. For a due time that is not owed, so does a later run.
+//   - overloaded: on at least three occasions, a job has left out a fifth of its recent due times in all, by overlaps or
+//     Job.StartDeadline. Overlaps of runs that start on time and have a timeout do not count.
+//   - stalled: an execution has been postponed or interrupted three times in a row, and its job has had no success for
+//     six hours, and for twice as long as its executions usually last. A Sleep does not count.
 //   - capacity, concurrency-key, memory, group-behind, behind: work has had a long wait, and will not be done within
 //     five minutes. Waiting for Concurrency.Rate counts only if the backlog still grows after six hours. Waiting for
-//     RatePerGroup never counts.
+//     RatePerGroup never counts. A backlog is critical if it stands still, or has not shrunk in two hours.
 //   - slower: in the last five minutes or five attempts, a kind took twice its earlier median, at least 100 ms more,
 //     and longer than its spread explains. The earlier median is that of the older half of its last week.
 //   - not-running: no node has been in Run for 30 seconds while work is due, or for five minutes while work is planned.

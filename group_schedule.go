@@ -41,12 +41,12 @@ type GroupSchedule[T any] struct {
 // payload.
 //
 // Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
-// gets the newest payload. Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the
-// rules of [Scheduler.Put]. While the group or the job is paused, due times are skipped. Resuming the job does not end
-// the pause of a group.
+// gets the newest payload, until the execution has stored a step or a checkpoint. Overlap, Misfire, MaxRuns, jitter and H
+// apply to each group by itself. Edits follow the rules of [Scheduler.Put], and a schedule that Until has ended is
+// accepted. While the group or the job is paused, due times are skipped. Resuming the job does not end the pause of a group.
 //
 // The group's scheduled executions and its items share one queue. A new item waits for a scheduled execution that is
-// due, and ends the jitter of that execution. TriggerRequest.Unique returns such an execution, and
+// due, and ends the jitter of that execution. TriggerRequest.Unique ends the jitter too, and returns the execution.
 // TriggerRequest.Replace leaves it alone.
 //
 // The schedule stays until Unschedule or Erase, even after its last due time. It keeps its job from being removed,
@@ -70,7 +70,8 @@ func (s *Scheduler) ScheduleAll(ctx context.Context, job string, schedules []Gro
 }
 
 // Unschedule removes the schedule of a group, if it has one, and cancels its due times that have not started. A run
-// that has started continues, also with its retries. The group's triggers and its pause stay.
+// that has started continues, also with its retries. The group's triggers and its pause stay. Redrive still takes a run
+// that has failed, but RedriveAll does not.
 func (s *Scheduler) Unschedule(ctx context.Context, job, group string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {
@@ -202,7 +203,7 @@ func (s *Scheduler) reschedule(ctx context.Context, job, group, text string, pay
 		if err != nil {
 			return groupschedules.Request{}, invalid("schedule", "%v", err)
 		}
-		edited := Schedule{builder}
+		edited := Schedule{builder.AllowingEarlyEnd()}
 		req := groupschedules.Request{Group: group, Timing: edited.timing(), Payload: payload}
 		return req, s.checkGroupSchedule(job, edited, req)
 	})

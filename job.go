@@ -100,7 +100,7 @@ type Job struct {
 	// execution has ended. A job stays while it or one of its groups is paused, and while a group has a schedule.
 	// The history stays as Retention says. Your
 	// program may put such a job at every start: it does not come back. Redrive still runs
-	// an execution that has failed.
+	// an execution that has failed, or a due time that never ran.
 	RemoveAfter bool
 	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries, or is lost. Unlike
 	// Pause, such a pause also holds all executions that are already queued, and their retries. A later Trigger without
@@ -108,7 +108,7 @@ type Job struct {
 	PauseOnFailure bool
 	// PauseAfterFailures pauses the job when this many executions in a row have failed after all
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
-	// means 1. Default: never. At most 10,000.
+	// means 1. The failures of one group's schedule count once. Default: never. At most 10,000.
 	PauseAfterFailures int
 	// PauseGroupOnFailure pauses a group (see PauseGroup) when one of its items has failed or timed out after all
 	// retries, or is lost. So later items do not overtake the failed item. Redrive runs that item first, and ends the
@@ -323,6 +323,8 @@ type Retry struct {
 //
 // Count does not apply to triggers with a Key, nor to unsuccessful ones with their own payload or a
 // Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its trigger for 15 minutes.
+// Owed work that has failed stays for Age, too. If it never ran, it stays until it is redriven or dismissed
+// (docs/limits.md#history).
 //
 // If neither the job nor Options.Retention sets Age or Count, old successes go earlier when the disk needs their room:
 // first their outputs and logs, then their records (docs/limits.md#disk-space). Their keys still last for the whole Age.
@@ -343,8 +345,8 @@ type Retention struct {
 // executions that end meanwhile. Parents lists them. With OverlapAllowAll, it waits for nothing
 // but capacity.
 //
-// While the job is paused it does not run for them, also not later: one record, with
-// ReasonPaused, counts the executions that have ended. In a chain of more than 16 jobs, the
+// While the job is paused it does not run for them: a record with ReasonPaused keeps
+// the results until it is redriven or dismissed. In a chain of more than 16 jobs, the
 // next one is skipped with ReasonDepth, so jobs that follow each other in a circle stop.
 type Follow struct {
 	// Job is the ID of the job to follow. It need not exist yet.

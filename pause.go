@@ -124,8 +124,8 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 }
 
 // Resume continues the job's schedule from now, and lets the executions that the pause has held
-// start, oldest first. Due times during the pause are recorded as skipped. Use Backfill to run
-// them late. Resume also takes back a SkipRun, and counts failures from now
+// start, oldest first. Due times during the pause are recorded as skipped. RedriveAll with
+// Query.NeverRan runs them late. Resume also takes back a SkipRun, and counts failures from now
 // (Job.PauseAfterFailures).
 func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	c, err := s.beginCall(ctx, checkID("id", id))

@@ -230,7 +230,8 @@ func (s Schedule) UntilDay(day string) Schedule {
 	})
 }
 
-// StartingAt makes Every due first at t, and then after every period.
+// StartingAt makes Every due first at t, and then after every period. A new schedule also runs for a t that has passed
+// by up to 15 minutes, such as time.Now(). Storing the schedule again does not repeat that run.
 func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.StartingAt(t)} }
 
 // Anchor sets the time to which the due times of Every are aligned.

@@ -71,8 +71,8 @@ type TriggerRequest struct {
 	MaxDelay time.Duration
 	// Unique adds the item only if its Group has no unfinished execution in this job. While one runs or waits, also for
 	// its At, a retry or the end of a Sleep, the call returns that one with Execution.Duplicate, and stores nothing, not
-	// even its Key. So a handler that triggers its own group gets its own execution. Unique needs a Group, and excludes
-	// Replace.
+	// even its Key. So a handler that triggers its own group gets its own execution. An execution that is being canceled
+	// does not count. Unique needs a Group, and excludes Replace.
 	Unique bool
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB. If it is nil and the Group has a
 	// schedule, the item gets a copy of that schedule's payload.
