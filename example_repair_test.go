@@ -35,6 +35,32 @@ func ExampleScheduler_RetryNow() {
 	// Output: 1 succeeded 2 <nil>
 }
 
+func ExampleScheduler_RedriveAll_neverRan() {
+	s, ctx := withJobs("bill"), context.Background()
+	defer s.Close()
+	go s.Run(ctx)
+
+	// A customer signs up during a pause, so the first bill is skipped.
+	err := s.Pause(ctx, "bill", "the prices are wrong")
+	if err == nil {
+		_, err = s.Schedule(ctx, "bill", "customer/7", chronos.Every(30*24*time.Hour).StartingAt(time.Now()), nil)
+	}
+	for skipped := 0; err == nil && skipped == 0; time.Sleep(time.Millisecond) {
+		skipped, err = s.CountExecutions(ctx, chronos.Query{Job: "bill", NeverRan: true})
+	}
+	if err := errors.Join(err, s.Resume(ctx, "bill")); err != nil {
+		panic(err)
+	}
+
+	for range 2 {
+		n, err := s.RedriveAll(ctx, chronos.Query{Job: "bill", NeverRan: true})
+		fmt.Println(n, err)
+	}
+	// Output:
+	// 1 <nil>
+	// 0 <nil>
+}
+
 func ExampleScheduler_DismissAll() {
 	s, ctx := withJobs(), context.Background()
 	defer s.Close()

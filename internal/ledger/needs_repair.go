@@ -75,7 +75,8 @@ func (o *Obligations) failureNeedsRepair(r *store.Reader, exec string, x *store.
 		return isOwed || store.Owes(def, g.Timing.Schedule, g.Timing.FixedDelay) || g.LastResult == exec, nil
 	}
 	if isOwed || !IsRepeatedWork(def, x) {
-		return true, nil
+		backfilled, err := ReadBackfilled(r, o.debtor.Job, x) // if that has failed too, it counts instead
+		return !backfilled.Has(x.Due), err
 	}
 	st := o.debtor.State
 	stateKnowsRuns := def.Parallel == 0 && !def.EveryNode && r.Applied().GetLevel() >= levelWithRepairedRuns
@@ -108,12 +109,21 @@ const laterRead = 1_000
 
 // hasLaterRun reports whether a later execution with the same work as x has had a result.
 func (o *Obligations) hasLaterRun(r *store.Reader, exec string, x *store.Execution) (found bool, err error) {
-	read := 0
-	err = r.Executions(o.debtor.Job, exec+"\x00", func(_ string, later *store.Execution) (bool, error) {
+	replaces := func(later *store.Execution) bool {
 		hasSucceeded := later.Status == store.Status_STATUS_SUCCEEDED
 		mayHaveHadPayload := hasSucceeded && later.Origin == store.Origin_ORIGIN_TRIGGER
 		hasResult := hasSucceeded || HasFailed(later) || later.AttemptsBeforeRedrive > 0
-		found = hasResult && !mayHaveHadPayload && IsRepeatedWork(o.debtor.Definition, later) && later.Target == x.Target
+		return hasResult && !mayHaveHadPayload && IsRepeatedWork(o.debtor.Definition, later) && later.Target == x.Target
+	}
+	if st := o.debtor.State; st.LastDue > x.Due { // any number of items may lie between the runs
+		newest, err := r.Execution(o.debtor.Job, store.ScheduledKey(st.LastDue, st.Generation))
+		if err != nil || (newest != nil && replaces(newest)) {
+			return true, err
+		}
+	}
+	read := 0
+	err = r.Executions(o.debtor.Job, exec+"\x00", func(_ string, later *store.Execution) (bool, error) {
+		found = replaces(later)
 		read++
 		return !found && read < laterRead, nil
 	})

@@ -17,11 +17,11 @@ type dueRange struct {
 	runsEach   int // the most executions that one due time gets
 }
 
-// readRange reads a record, and the other fields if that is a range.
+// readRange reads a record, and the other fields if that is for due times.
 func readRange(r *store.Reader, job, exec string) (out dueRange, err error) {
 	x, err := r.Execution(job, exec)
 	out.record = x
-	if x.GetRangeCount() <= 1 {
+	if x == nil || x.Origin != store.Origin_ORIGIN_SCHEDULE {
 		return out, err
 	}
 	if out.schedule, err = r.GroupSchedule(job, x.Group); err != nil {

@@ -40,10 +40,11 @@ type Repair struct {
 // StandsForMany reports whether a record has several due times or parents.
 func StandsForMany(x *store.Execution) bool { return x.RangeCount > 1 || x.ParentCount > 1 }
 
-// Add makes up for a record. isMany is what StandsForMany has said of it, which saves reading most records again.
+// Add makes up for a record. isMany is what StandsForMany has said of it. That saves a bulk repair, which selects only open
+// records, from reading most of them again.
 func (p *Repair) Add(ctx context.Context, job, exec string, isMany bool) error {
 	whole := &raftfsm.MakeUp{Job: job, Execution: exec, InBulk: p.InBulk}
-	if !isMany {
+	if !isMany && p.InBulk {
 		return p.add(ctx, whole)
 	}
 	var found dueRange
@@ -55,7 +56,10 @@ func (p *Repair) Add(ctx context.Context, job, exec string, isMany bool) error {
 	case err != nil:
 		return err
 	case found.record.GetRangeCount() <= 1:
-		whole.ManyParents = true
+		if !found.isOpen(found.record.GetDue()) {
+			return nil
+		}
+		whole.ManyParents = isMany
 		return p.add(ctx, whole)
 	}
 	due := dueTimesOf(p.Schedules, job, found.record, found.timings)
