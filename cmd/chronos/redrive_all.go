@@ -110,8 +110,7 @@ func (a *api) leaveOutSettled(ctx context.Context, b *batch) (err error) {
 	return a.countDueTimes(ctx, b)
 }
 
-// leaveOutUnwanted removes from a batch what no bulk redrive runs. It adds the filter only if there is such a run, because a
-// dismissal with it leaves a job's last failure whose record is gone.
+// leaveOutUnwanted removes from a batch what no bulk redrive runs.
 func (a *api) leaveOutUnwanted(ctx context.Context, b *batch) error {
 	wanted := with(b.query, "wanted", "true")
 	counts, err := a.countRuns(ctx, wanted, countMax)

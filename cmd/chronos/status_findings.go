@@ -26,7 +26,7 @@ var noProgram = finding{
 var storedTroubles = []findings.Code{
 	findings.Restored, findings.RestoreHeld, findings.RestoreLeftOut, findings.PausedByFailure, findings.Blocked, findings.AttemptsFailing,
 	findings.Failing, findings.Overdue, findings.Dropped, findings.Slower, findings.Paused, findings.GroupsPaused,
-	"stalled", "overloaded",
+	findings.Stalled, findings.Overloaded,
 }
 
 // findings returns the server's findings, most urgent first.

@@ -65,7 +65,7 @@ func (f finding) concernsRun(x run) bool {
 	switch findings.Code(f.Code) {
 	case findings.Failing:
 		return isOpen && coversGroup && slices.Contains(unsuccessful, x.Status)
-	case findings.Dropped, "overloaded":
+	case findings.Dropped, findings.Overloaded:
 		return isOpen && slices.Contains(neverRunStatuses, x.Status)
 	case findings.RestoreLeftOut:
 		return isOpen && x.Reason == "restore"

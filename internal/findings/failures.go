@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,9 +19,8 @@ type failures struct {
 	hasOwnRun      bool // of the job's schedule, or after another job
 	hasOtherErrors bool
 
-	runsListed    int        // failed scheduled runs in the index, whether they need a repair or not
-	newestRun     *execution // of a schedule, likewise
-	lostLastRunAt int64      // the end of a failed last run whose record is gone
+	runs          failedRuns
+	lostLastRunAt int64 // the end of a failed last run whose record is gone
 }
 
 func (x *execution) hasFailed() bool { return ledger.HasFailed(x.Execution) }
@@ -49,10 +49,7 @@ func (l *look) checkEnded(x *execution) {
 
 func (l *look) checkFailure(x *execution) {
 	f := &x.job.failed
-	if x.Origin == store.Origin_ORIGIN_SCHEDULE && (f.newestRun == nil || x.EndedAt > f.newestRun.EndedAt) {
-		x.Output = nil // a look keeps thousands of jobs
-		f.newestRun = x
-	}
+	f.runs.note(x)
 	if !l.needsRepair(x) {
 		return
 	}
@@ -129,8 +126,8 @@ func (l *look) checkFailed(j *job) {
 			Text:   sentence("the last run of job %s failed %s", j.id, ago(l.age(f.lostLastRunAt))),
 			Repair: "fix the cause, then: chronos trigger " + j.id + "; or accept it: chronos dismiss " + j.id + " --all --owed",
 		})
-	case f.runsListed > 1 && f.newestRun != nil:
-		l.checkRelapses(f.newestRun)
+	default:
+		l.checkRelapses(j)
 	}
 }
 
@@ -153,6 +150,7 @@ func (l *look) awaitsNextRuns(j *job) bool {
 func (l *look) unrepaired(j *job) *Finding {
 	t := &j.failed
 	f := &Finding{Code: Failing, Severity: criticalIf(l.failsWidely(j)), Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern}
+	f.isPast = t.last < j.state.LastSuccess
 	if len(t.groups) == 1 && t.ungrouped == 0 {
 		f.Subject.Group = t.group
 	}
@@ -195,28 +193,12 @@ func (l *look) failsWidely(j *job) bool {
 		return false
 	case f.schedules > 0 && j.isMuchOfSchedules(f.schedules):
 		return f.schedules >= outageExecutions || l.runsOf(j, f.group).failWidely()
-	case sources < outageExecutions && (j.state.GroupSchedules > 0 || l.hasLasted(f.last, freshFor)):
+	case sources < outageExecutions && j.state.GroupSchedules > 0, f.count < outageExecutions && l.hasLasted(f.last, freshFor):
 		return false
 	}
 	recent := l.recentResults(j)
-	return isLargeShare(min(recent.failed, f.count), recent.succeeded)
-}
-
-// checkRelapses keeps the finding about a schedule between its failures, if they keep coming back. x is the newest.
-func (l *look) checkRelapses(x *execution) {
-	j := x.job
-	runs := l.runsOf(j, x.Group)
-	if !runs.relapse() || (x.Group != "" && l.groupSchedule(x) == nil) || j.record.Deleted {
-		return
-	}
-	f := &Finding{
-		Code: Failing, Severity: criticalIf(runs.failWidely() && (x.Group == "" || j.isMuchOfSchedules(1))),
-		Subject: x.subject(), Since: timeOf(x.EndedAt), isRelapse: true,
-		Text:   sentence("a run of %s failed %s, and its failures keep coming back", x.owner(), ago(l.age(x.EndedAt))),
-		Repair: "fix the cause, then: " + redriveOrDismiss(x.id()),
-	}
-	f.setFailure(x)
-	l.add(f)
+	beside := l.successesSince(j, cmp.Or(f.start, f.last)) // after their retries, the failures of a batch end last
+	return isLargeShare(min(recent.failed, f.count), recent.succeeded) && isLargeShare(f.count, beside)
 }
 
 func (l *look) amount(t tally, noun string) string { return atLeast(l.isCut, plural(t.count, noun)) }
@@ -249,8 +231,8 @@ func (l *look) passEarlierRun(e store.IndexEntry) bool {
 	if j == nil || !isOfSchedule(e.Position) {
 		return j == nil
 	}
-	j.failed.runsListed++
-	return j.failed.runsListed > 1 && j.hasOnlyRepeatedRuns()
+	j.failed.runs.listed++
+	return j.failed.runs.listed > 1 && j.hasOnlyRepeatedRuns()
 }
 
 // countOldItem counts a failed item after the first few of its job. They may stay for weeks, and be many.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -30,17 +31,19 @@ type Finding struct {
 	Since               time.Time
 	Text, Repair, Error string
 
-	others       int    // further executions of the subject that have the same trouble
-	ofWholeJob   bool   // it can explain the findings of all groups of its job
-	isRetried    bool   // its execution is one of those that AttemptsFailing counts
-	isOwed       bool   // it is about owed work, which has a repair of its own
-	isLastRun    bool   // its only failure is the newest run of a schedule
-	isRelapse    bool   // later runs have made up for its failure
-	isWidespread bool   // it stands for many jobs or groups of its kind
-	pattern      string // of Error, as Query.ErrorGroup takes it
-	shared       string // names a cause that several jobs may have in common, such as a concurrency key
-	heldKey      string // the concurrency key of which its execution keeps a slot
-	heldUp       string // another job that waits for that slot
+	others       int       // further executions of the subject that have the same trouble
+	ofWholeJob   bool      // it can explain the findings of all groups of its job
+	isRetried    bool      // its execution is one of those that AttemptsFailing counts
+	isOwed       bool      // it is about owed work, which has a repair of its own
+	countsFrom   time.Time // the end of the oldest failure that it counts, which may be after Since
+	isLastRun    bool      // its only failure is the newest run of a schedule
+	isPast       bool      // its job has succeeded since its last failure
+	isRelapse    bool      // later runs have made up for its failure
+	isWidespread bool      // it stands for many jobs or groups of its kind
+	pattern      string    // of Error, as Query.ErrorGroup takes it
+	shared       string    // names a cause that several jobs may have in common, such as a concurrency key
+	heldKey      string    // the concurrency key of which its execution keeps a slot
+	heldUp       string    // another job that waits for that slot
 }
 
 // Subject is chronos.Subject.
@@ -70,7 +73,8 @@ type Finder struct {
 	now  func() time.Time
 	node func() Node
 
-	starts startTimes
+	starts    startTimes
+	schedules schedule.Cache
 
 	mu        sync.Mutex // allows one look at a time, and guards the fields below
 	suspects  sample
@@ -120,6 +124,7 @@ func (f *Finder) look(node Node, atWork bool) (*look, error) {
 func (f *Finder) setBeginnings(l *look) {
 	firstSeen := map[identity]time.Time{}
 	for _, one := range l.found {
+		one.countsFrom = one.Since
 		if !one.Since.IsZero() && !one.isRelapse && !one.isLastRun {
 			continue
 		}

@@ -58,11 +58,18 @@ func (l *look) runsOf(j *job, group string) (all runs) {
 		}
 		return len(all) < runsWeighed
 	}
+	read := 0
 	if group == "" {
-		l.newestExecutions(j, store.KeyFloor(j.state.LastEnd+1), add)
+		newest := j.state.LastEnd
+		if j.def.Parallel > 0 && j.def.Follow == nil && j.state.LastDue > 0 { // what is newer are items
+			newest = j.state.LastDue
+		}
+		l.noteRead(l.r.ExecutionsReverse(j.id, store.KeyFloor(newest+1), func(key string, record *store.Execution) (bool, error) {
+			read++
+			return add(l.executionFrom(j, key, record)) && read < runsWeighed*neighborsRead, nil
+		}))
 		return all
 	}
-	read := 0
 	named := []*store.Cursor{l.r.NamedCursor(store.ByGroup, group, store.Always)}
 	l.noteRead(ledger.EachBelow(named, store.PositionAfter(math.MaxInt64), func(e store.IndexEntry) bool {
 		read++

@@ -127,14 +127,14 @@ func repairOfAll(alike []*Finding) string {
 	switch {
 	case first.Code == Failing && first.Subject.Execution != "":
 		// The time spares older failures, for which later runs have made up.
-		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.Since.Compare(b.Since) })
+		oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.countsFrom.Compare(b.countsFrom) })
 		all += " --all"
 		if !slices.ContainsFunc(alike, func(f *Finding) bool { return f.isRelapse }) {
 			all += " --owed"
-		} else { // a dismissal would also take what never ran
-			all += " --status failed --status timed_out --status lost"
+		} else {
+			all += onlyFailures
 		}
-		all += " --since " + oldest.Since.Format(time.RFC3339)
+		all += " --since " + oldest.countsFrom.Format(time.RFC3339)
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
 			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
 		}

@@ -1,7 +1,10 @@
 package findings
 
 import (
+	"cmp"
+
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/makeup"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -28,6 +31,31 @@ func (l *look) checkLeftOutByRestore(j *job) {
 			Repair: "redrive or dismiss what this lists: chronos runs --status missed --status lost",
 		})
 	}
+}
+
+// amountOf returns for how many due times or results a record counts. Of a range, those do not count that a backfill has
+// covered or Until has cut off, unless the range is too long to list in a look.
+func (l *look) amountOf(x *execution) int {
+	if !store.NeverRan(x.Execution) {
+		return 1
+	}
+	all := int(max(x.RangeCount, x.ParentCount, 1))
+	if x.RangeCount <= 1 || x.RangeCount > rememberedMax || !l.mayBePartlySettled(x) {
+		return all
+	}
+	open, err := makeup.CountRuns(l.r, &l.finder.schedules, x.id(), store.Always)
+	l.noteRead(err)
+	l.cost += all
+	return cmp.Or(open, all) // 0 if no known schedule lists the range
+}
+
+func (l *look) mayBePartlySettled(x *execution) bool {
+	if x.Group != "" {
+		return store.IsAfterEnd(l.groupSchedule(x), x.RangeTo)
+	}
+	backfills, err := l.r.Backfills(x.job.id)
+	l.noteRead(err)
+	return len(backfills) > 0
 }
 
 var whyLeftOut = map[store.Reason]string{

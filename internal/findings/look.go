@@ -250,6 +250,7 @@ type tally struct {
 	reason  store.Reason
 	origin  store.Origin
 	group   string
+	start   int64 // of its first attempt
 }
 
 // count adds an execution that has got into its trouble at a time.
@@ -258,11 +259,7 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.first = at
 		l.noteLead(x.job.id, "")
 	}
-	n := max(x.RangeCount, 1)
-	if store.NeverRan(x.Execution) {
-		n = max(n, x.ParentCount)
-	}
-	t.count += int(n)
+	t.count += l.amountOf(x)
 	t.first = min(t.first, at)
 	if at > t.last {
 		t.last = at
@@ -273,6 +270,7 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.reason = x.Reason
 		t.origin = x.Origin
 		t.group = x.Group
+		t.start = x.FirstStart
 	}
 }
 

@@ -104,19 +104,15 @@ func (l *look) checkStall(j *job) {
 	}
 	var t tally
 	isInterrupted := false
-	read := 0
-	l.noteRead(l.r.Active(j.id, "", "", func(_, key string, _ *store.Active) (bool, error) { // oldest first
-		read++
-		x := l.execution(j, key)
-		if x == nil || !x.keepsStartingOver() || l.groupPause(j, x.Group) != nil {
-			return read < neighborsRead, nil
+	for _, x := range l.sampleUnfinished(j) {
+		if !x.keepsStartingOver() || l.groupPause(j, x.Group) != nil {
+			continue
 		}
 		if since := max(x.FirstStart, x.History[0].Started, l.lastCheckpoint(x)); l.hasLasted(since, stalledAfter) {
 			l.count(&t, x, since)
 			isInterrupted = store.NewestAttempt(x.Execution).Reason != store.Reason_REASON_POSTPONED
 		}
-		return read < neighborsRead, nil
-	}))
+	}
 	since := max(t.first, j.state.LastSuccess)
 	if t.count == 0 || !l.hasLasted(since, longWaitFactor*l.usualLifetime(j)) {
 		return
@@ -133,6 +129,28 @@ func (l *look) checkStall(j *job) {
 		Text:   sentence("job %s has %s for %s without one success, and has %s", j.id, how, span(l.age(since)), plural(j.unfinished(), "unfinished execution")),
 		Repair: repair,
 	})
+}
+
+// sampleUnfinished reads the oldest unfinished executions of a job. Those may all sleep, so it adds the newest that are
+// old enough to have stalled.
+func (l *look) sampleUnfinished(j *job) (sample []*execution) {
+	l.noteRead(l.r.Active(j.id, "", "", func(_, key string, _ *store.Active) (bool, error) {
+		if x := l.execution(j, key); x != nil {
+			sample = append(sample, x)
+		}
+		return len(sample) < neighborsRead, nil
+	}))
+	if len(sample) < neighborsRead {
+		return sample
+	}
+	last := sample[len(sample)-1].key
+	l.newestExecutions(j, store.KeyFloor(l.now-int64(stalledAfter)), func(x *execution) bool {
+		if x.key > last && x.Status == store.Status_STATUS_PENDING {
+			sample = append(sample, x)
+		}
+		return true
+	})
+	return sample
 }
 
 // keepsStartingOver reports whether the last attempts of an execution were each postponed, or interrupted by a stop.

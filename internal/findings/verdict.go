@@ -69,7 +69,7 @@ var causesOf = map[Code][]Code{
 // explains reports whether a finding with a code from causesOf is the cause of another finding about its job.
 func (f *Finding) explains(effect *Finding) bool {
 	switch {
-	case f == nil || f == effect:
+	case f == nil || f == effect || f.isPast:
 		return false
 	case effect.Code == Blocked:
 		return f.ofWholeJob && effect.isRetried

@@ -399,3 +399,43 @@ func TestBillsThatAnOlderReleaseHasSkipped(t *testing.T) {
 		s.wantOwed("")
 	})
 }
+
+func TestBackfillSettlesOneDueTime(t *testing.T) {
+	t.Parallel()
+	failsOnSchedule := func(_ context.Context, x chronos.Execution) error {
+		if x.Origin == chronos.OriginSchedule {
+			return rig.ErrBoom
+		}
+		return nil
+	}
+	inShop(t, billing, failsOnSchedule, func(s shop) {
+		s.schedule(hourly, "")
+		s.pauseUntil("01:30:00")
+		skipped := s.Ledger("job")[0].ID
+		s.AdvanceTo("02:30:00")
+		s.must(s.Backfill(s.Ctx, "job", chronos.BackfillRequest{From: rig.At("00:30:00"), To: time.Now()}))
+		if _, err := s.Redrive(s.Ctx, skipped); !errors.Is(err, chronos.ErrConflict) {
+			s.T.Errorf("Redrive: %v", err)
+		}
+		s.wantRuns("02:00, 01:00, 02:00")
+		if found, err := s.Findings(s.Ctx); len(found) > 0 || err != nil {
+			s.T.Errorf("a repair would bill again: %+v, %v", found, err)
+		}
+	})
+}
+
+func TestFindingCountsTheOpenPartOfARange(t *testing.T) {
+	t.Parallel()
+	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
+		s.schedule(hourly, "")
+		s.pauseUntil("05:30:00")
+		if s.group != "" {
+			s.schedule(hourly.Until(rig.At("02:30:00")), "")
+		} else {
+			s.must(s.Backfill(s.Ctx, "job", chronos.BackfillRequest{From: rig.At("02:30:00"), To: time.Now()}))
+		}
+		s.wantOwed("2 due times")
+		s.wantRedriven(neverRan, 2)
+		s.wantOwed("")
+	})
+}

@@ -46,6 +46,7 @@ func TestRepairTouchesWhatTheFindingCounts(t *testing.T) {
 			if err != nil || !strings.HasPrefix(f.Text, fmt.Sprint(touched, " executions")) || f.Since.Hour() != 0 {
 				t.Errorf("mixture %d: the dismissal takes %d of %+v: %v", n, touched, f, err)
 			}
+			// Earlier runs that have failed again and again are another finding, with its own repair.
 			if left, _ := s.Findings(s.Ctx); len(left) > 0 && !strings.Contains(left[0].Text, "keep coming back") {
 				t.Errorf("mixture %d: %+v is left", n, left)
 			}

@@ -167,3 +167,71 @@ func TestBlockedGroupIsAWarningBesideOthersThatWork(t *testing.T) {
 		wantLooks(s, 10*time.Minute, "w")
 	})
 }
+
+func TestFewFailuresThatEndAfterTheirRetries(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Group < "g020" }))
+		s.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 3, Initial: 10 * time.Minute, NoJitter: true}})
+		subscribe(s, 100, chronos.Cron("0 1 * * *"))
+		wantLooks(s, 3*time.Hour, "www")
+	})
+}
+
+func TestEverySecondRunOfAFollowerFails(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Job == "job" && x.Due.Hour()%2 == 1 }))
+		s.MustPut(chronos.Job{ID: "import", Schedule: chronos.Every(time.Hour)})
+		s.MustPut(chronos.Job{Follow: chronos.Follow{Job: "import"}})
+		s.Pass(time.Minute)
+		wantLooks(s, time.Hour, "c.cccccc")
+	})
+}
+
+func TestEverySecondRunOfSeveralCustomersFails(t *testing.T) {
+	t.Parallel()
+	for failing, wanted := range map[int]string{2: "w.wwww", 8: "c.cccc"} {
+		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
+			s.MustHandle(failIf(func(x chronos.Execution) bool { return x.Group < fmt.Sprint("g00", failing) && x.Due.Hour()%2 == 1 }))
+			s.MustPut(chronos.Job{})
+			subscribe(s, 10, chronos.Every(time.Hour))
+			s.Pass(time.Minute)
+			wantLooks(s, time.Hour, wanted)
+			if f := want(s.T, s.Scheduler, "failing job")[0]; !strings.HasPrefix(f.Text, fmt.Sprint(3*failing, " runs")) {
+				t.Errorf("the finding is %+v", f)
+			}
+		})
+	}
+}
+
+func TestAllItemsOfOneGroupHaveFailed(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(rig.Fail)
+		s.MustPut(chronos.Job{})
+		enqueue(s.Node, "job", 5, 1)
+		wantLooks(s, 40*time.Minute, "ccc")
+	})
+}
+
+func TestItemsDoNotHideTheRunsOfTheirJob(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(failIf(func(x chronos.Execution) bool { return len(x.Payload) == 0 && x.Due.Hour() == 8 }))
+		s.MustPut(chronos.Job{Parallel: 50, Schedule: chronos.Every(time.Hour), Retention: chronos.Retention{Count: -1}})
+		s.Pass(7*time.Hour + time.Minute)
+		enqueue(s.Node, "job", 30, 0)
+		wantLooks(s, time.Hour, "w")
+		enqueue(s.Node, "job", 1_100, 0)
+		wantLooks(s, 30*time.Minute, "w..")
+	})
+}
+
+func TestOldFailureDoesNotExplainAnOverdueJob(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(failIf(func(x chronos.Execution) bool { return len(x.Payload) > 0 }))
+		s.MustPut(chronos.Job{Parallel: 2, SucceedWithin: 2 * time.Hour})
+		enqueue(s.Node, "job", 1, 0)
+		s.Pass(time.Hour)
+		s.MustTrigger("job", chronos.TriggerRequest{})
+		s.Pass(3 * time.Hour)
+		want(s.T, s.Scheduler, "overdue job", "failing job")
+	})
+}

@@ -102,3 +102,20 @@ func TestOverload(t *testing.T) {
 		})
 	}
 }
+
+func TestOlderSleepersDoNotHideAStall(t *testing.T) {
+	play(t, func(s *troubles.Service) {
+		s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if x.Due.Hour() == 0 {
+				return chronos.Sleep(ctx, "trial", 700*time.Hour)
+			}
+			return chronos.RetryAfter(time.Hour, nil)
+		})
+		s.MustPut(chronos.Job{Parallel: 50})
+		enqueue(s.Node, "job", 25, 0)
+		s.Pass(time.Hour)
+		enqueue(s.Node, "job", 3, 0)
+		s.Pass(7 * time.Hour)
+		want(s.T, s.Scheduler, "stalled job")
+	})
+}

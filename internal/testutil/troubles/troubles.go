@@ -479,6 +479,22 @@ var All = []Trouble{
 		Repair: (*Service).fixAndRedrive,
 	},
 	{
+		Name: "every second run of all customers fails",
+		Code: "failing", Severity: critical, Job: "digest", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "digest"}, func(_ context.Context, x chronos.Execution) error {
+				if x.Due.Second()%2 == 1 && s.isBroken.Load() {
+					return ErrRefused
+				}
+				return nil
+			})
+			s.breakDown()
+			s.subscribe("digest", 3, chronos.Every(15*time.Second))
+			s.Pass(15*time.Minute + time.Second)
+		},
+		Repair: (*Service).Fix,
+	},
+	{
 		Name: "support has forgotten the pauses of several groups",
 		Code: "groups-paused", Severity: warning, Job: "orders",
 		Cause: func(s *Service) {

@@ -1,0 +1,77 @@
+package findings
+
+import (
+	"cmp"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// failedRuns describes the failed runs of a job's schedules and after other jobs, whether they need a repair or not.
+type failedRuns struct {
+	listed  int // scheduled ones in the query index, of which a look may read only the newest
+	read    int
+	first   int64 // the end of the oldest that it has read
+	newest  *execution
+	byGroup map[string]int64 // the end of the newest
+}
+
+func (f *failedRuns) note(x *execution) {
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE && (x.Origin != store.Origin_ORIGIN_FOLLOW || !x.isOwnRun()) {
+		return
+	}
+	if f.newest == nil || x.EndedAt > f.newest.EndedAt {
+		x.Output = nil // a look keeps thousands of jobs
+		f.newest = x
+	}
+	if f.byGroup == nil {
+		f.byGroup = map[string]int64{}
+	}
+	f.byGroup[x.Group] = max(f.byGroup[x.Group], x.EndedAt)
+	if !x.Dismissed {
+		f.read++
+		f.first = min(x.EndedAt, cmp.Or(f.first, x.EndedAt))
+	}
+}
+
+// schedulesAfter counts the schedules that have failed after a time.
+func (f *failedRuns) schedulesAfter(at int64) (n int) {
+	for _, ended := range f.byGroup {
+		if ended > at {
+			n++
+		}
+	}
+	return n
+}
+
+// checkRelapses keeps the finding about a job between its failures, if those of the schedule that has failed last keep
+// coming back. The schedules that have failed beside that one weigh as they did then.
+func (l *look) checkRelapses(j *job) {
+	failed := &j.failed.runs
+	x := failed.newest
+	if x == nil || max(failed.listed, failed.read) < 2 || j.record.Deleted {
+		return
+	}
+	runs := l.runsOf(j, x.Group)
+	if !runs.relapse() || (x.Group != "" && l.groupSchedule(x) == nil) {
+		return
+	}
+	period := runs[0].Due - runs[1].Due
+	isWide := x.Group == "" || j.isMuchOfSchedules(failed.schedulesAfter(x.EndedAt-period))
+	f := &Finding{
+		Code: Failing, Severity: criticalIf(isWide && runs.failWidely()), Subject: x.subject(), Since: timeOf(x.EndedAt), isRelapse: true, isPast: true,
+		Text:   sentence("a run of %s failed %s, and its failures keep coming back", x.owner(), ago(l.age(x.EndedAt))),
+		Repair: "fix the cause, then: " + redriveOrDismiss(x.id()),
+	}
+	f.setFailure(x)
+	// The dismissal must not take the failures that other findings count.
+	if failed.schedulesAfter(x.EndedAt-recoveredAfter*period) > 1 && !j.hasEndedByRestore && !j.def.PauseGroupOnFailure {
+		f.Subject.Group = ""
+		f.Since = timeOf(failed.first)
+		f.Text = sentence("%s of job %s failed, the last %s, and its failures keep coming back", atLeast(l.isCut, plural(failed.read, "run")), j.id, ago(l.age(x.EndedAt)))
+		f.Repair = "fix the cause; or accept it: chronos dismiss " + j.id + " --all --origin schedule" + onlyFailures
+	}
+	l.add(f)
+}
+
+// onlyFailures has the flags that keep a dismissal from taking what never ran.
+const onlyFailures = " --status failed --status timed_out --status lost"
