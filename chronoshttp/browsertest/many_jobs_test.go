@@ -1,6 +1,8 @@
 package browsertest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -42,6 +44,37 @@ func TestWeekOfManyJobs(t *testing.T) {
 	b.visit("jobs?q=customer")
 	b.has("[data-view=all]", "All 2,000+")
 	b.has("#found", "the first 100 jobs")
+	b.quiet()
+}
+
+func TestManyJobsOfAKindAreFolded(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{
+		"digest": func(context.Context, chronos.Execution) error { return errors.New("connection refused") },
+	})
+	jobs := []chronos.Job{{ID: "booking", Handler: "booking"}}
+	for i := range 120 {
+		jobs = append(jobs, chronos.Job{ID: fmt.Sprint("digest/", i), Handler: "digest", Retry: chronos.Retry{MaxAttempts: 1}})
+	}
+	s.put(jobs...)
+	for i := 80; i < 100; i++ { // the last by name
+		s.trigger(fmt.Sprint("digest/", i), chronos.TriggerRequest{})
+	}
+	s.reaches(20, chronos.Query{Stage: chronos.StageFailed})
+	b.open(s.base, "")
+	b.has(kindRow("digest"), "120 jobs")
+	b.click(kindRow("digest") + " a")
+	b.has("h1", "digest")
+	b.click("#attention a[href*='stage=failed']")
+	b.has("#all", "Run all 20 again")
+	b.has(".listhead", "of the kind digest")
+	b.visit("jobs")
+	b.has("#list", "booking")
+	b.lacks("#list", "digest/")
+	b.inspect("folded", 800)
+	b.click("[data-key='unfold digest']")
+	b.has("#list tbody tr:first-child", "connection refused")
+	b.has("#found", "100 of 120 jobs")
 	b.quiet()
 }
 

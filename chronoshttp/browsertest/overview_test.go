@@ -22,7 +22,7 @@ func TestBadHour(t *testing.T) {
 		test func(*testing.T, *browser, *single)
 	}{
 		{"the first page", lookAtFirstPage}, {"the other pages", lookAtOtherPages}, {"find the poisoned item", findPoisonedItem}, {"say when the backlog ends", sayWhenBacklogEnds},
-		{"say what changed", sayWhatChanged}, {"name the kind that got slower", nameSlowerKind}, {"repair a kind", selectFailuresOfKind}, {"stop one tenant", stopTenant},
+		{"say what changed", sayWhatChanged}, {"name the kind that got slower", nameSlowerKind}, {"repair an outage", selectFailuresOfOutage}, {"stop one tenant", stopTenant},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			b.t = t
@@ -38,9 +38,10 @@ func kindRow(name string) string { return fmt.Sprintf("#kinds tr:has([data-key='
 
 func lookAtFirstPage(t *testing.T, b *browser, _ *single) {
 	b.has("h1", "things need attention")
-	b.has(kindRow("digest"), fmt.Sprint(customers, " jobs"))
+	b.has("#scheduled tr:has(.finding)", fmt.Sprint(customers, " group schedules"))
+	b.lacks("#kinds", "digest")
 	b.inspect("overview", 800)
-	if bottom := eval[float64](b, "document.querySelector('#kinds').getBoundingClientRect().bottom"); bottom > 800 {
+	if bottom := eval[float64](b, "document.querySelector('#scheduled').getBoundingClientRect().bottom"); bottom > 800 {
 		t.Errorf("on a desktop, the page ends at %v", bottom)
 	}
 	b.look(390, 844, "light")
@@ -77,11 +78,8 @@ func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 	b.wait(`[...document.querySelectorAll('figcaption')].some((c) => /^Lateness.* max \d\d min/.test(c.innerText))`)
 	b.visit("jobs")
 	b.has("#list", "booking")
-	b.lacks("#list", "digest/")
-	b.inspect("folded", 800)
-	b.click("[data-key='unfold digest']")
-	b.has("#list tbody tr:first-child", "connection refused")
-	b.has("#found", fmt.Sprint("100 of ", customers, " jobs"))
+	b.visit("jobs/digest")
+	b.has("main", "customer-4700")
 	b.visit("kinds/none")
 	b.has("main", "There is no such kind")
 }
@@ -114,15 +112,14 @@ func nameSlowerKind(t *testing.T, b *browser, _ *single) {
 	}
 }
 
-func selectFailuresOfKind(t *testing.T, b *browser, s *single) {
+func selectFailuresOfOutage(t *testing.T, b *browser, s *single) {
 	n, err := s.CountExecutions(t.Context(), chronos.Query{Stage: chronos.StageFailed})
 	s.must(err)
 	b.has("[data-figure=fault]", fmt.Sprint(n))
-	b.click(kindRow("digest") + " a")
-	b.has("h1", "digest")
 	b.click("#attention a[href*='stage=failed']")
 	b.has("#all", fmt.Sprint("Run all ", n, " again"))
-	b.has(".listhead", "of the kind digest")
+	b.has(".listhead", "of the job digest")
+	b.visit("executions?stage=failed&kind=digest")
 	b.set("#ended", "24h")
 	b.has("#true-counts", fmt.Sprint(n, " failed"))
 	b.visit("executions?stage=failed&kind=export")

@@ -101,15 +101,17 @@ func (p *shop) play(release, from, until int) {
 		{ID: "thumbnail", Handler: "thumbnail", Parallel: 4},
 		{ID: "invoice", Handler: "invoice", Parallel: 4, Timeout: time.Duration(release) * time.Second},
 		{ID: "booking", Handler: "booking", Retry: chronos.Retry{MaxAttempts: 100, Initial: 10 * time.Second, NoJitter: true}},
+		{ID: "digest", Handler: "digest"},
 		{ID: "export", Handler: "export", Concurrency: chronos.Concurrency{Key: "exports", Rate: exportsAMinute}},
 	})
 	s.must(err)
 	if from < 24*60 && release == 41 {
-		var digests []chronos.Job
+		var digests []chronos.GroupSchedule[[]byte]
 		for i := range customers {
-			digests = append(digests, chronos.Job{ID: fmt.Sprint("digest/customer-", 4700+i), Handler: "digest", Schedule: chronos.Cron("H * * * *")})
+			digests = append(digests, chronos.GroupSchedule[[]byte]{Group: fmt.Sprint("customer-", 4700+i), Schedule: chronos.Cron("H * * * *")})
 		}
-		s.put(digests...)
+		_, err = s.ScheduleAll(p.t.Context(), "digest", digests)
+		s.must(err)
 	}
 	go func() { _ = s.Run(context.Background()) }()
 	for minute := from; minute > until; minute-- {
