@@ -166,7 +166,7 @@ function row(job, cluster, after, selection) {
       d.labels && h('div', { class: 'labels' }, Object.entries(d.labels).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)))),
     h('div', { class: 'words' }, h('span', { class: !d.schedule && !job.state.schedules && 'faint' }, whenText(job)), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
     [jobState(job, cluster), error && h('div', { class: 'wrong short', title: error }, error), trouble && h('div', { class: 'wrong' }, trouble), st.paused && st.pause_note && h('div', { class: 'faint short', title: st.pause_note }, st.pause_note)],
-    [when(next.at), next.note && h('div', { class: 'faint note' }, next.note)],
+    [!next.at && st.schedules > 0 && !st.paused ? h('span', { class: 'faint' }, 'per group') : when(next.at), next.note && h('div', { class: 'faint note' }, next.note)],
     st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false)) : h('span', { class: 'faint never' }, 'no result yet'),
     jobButtons(job, after),
   ];

@@ -4,7 +4,7 @@ import { absolute, at, count, executionHref, h, jobLink, kindHref, markOf, path,
 import { get, query } from './api.js';
 import { lasted } from './charts.js';
 import { about, findingMark, isFirstOfItsSort } from './findings.js';
-import { isLarge } from './numbers.js';
+import { failed, isLarge } from './numbers.js';
 import { statusText } from './status.js';
 
 const namedAtMost = 40; // jobs in the address of a request
@@ -31,8 +31,11 @@ async function addMarkedRun(job, findings) {
 // findingsOf returns the findings of a job's row. A job with schedules of groups also stands for its kind.
 const findingsOf = (job, findings) => [...about(findings, 'job', job.id), ...about(findings, 'kind', job.kind).filter((f) => job.schedules > 0 && !f.subject.job)];
 
-function waitingIn(kind) {
-  const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`].filter(Boolean).join(', ');
+// figuresOf stands in for the row of a kind. Its failures are left out if they may be those of another job.
+function figuresOf(kind) {
+  const failures = kind?.jobs === 1 ? failed(kind.last_hour) : 0;
+  const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`,
+    failures > 0 && `${count(failures)} failed in 1 h`].filter(Boolean).join(', ');
   return text && [' · ', h('a', { href: kindHref(kind.name) }, text)];
 }
 
@@ -64,6 +67,6 @@ export const scheduledTable = (jobs, findings, kinds = []) => table('Scheduled j
   jobs.map((job) => [
     [jobLink(job.id), ' ', findingMark(findingsOf(job, findings))],
     h('div', { class: 'words' }, [job.schedule_in_words, job.schedules && plural(job.schedules, 'group schedule')].filter(Boolean).join(', and '),
-      job.schedules > 0 && waitingIn(kinds.find((k) => k.name === job.kind))),
+      job.schedules > 0 && figuresOf(kinds.find((k) => k.name === job.kind))),
     h('div', { class: 'runs' }, h('span', null, job.runs.toReversed().map(runMark)), lastRun(job)), next(job),
   ]), { class: 'kinds brief scheduled' });

@@ -18,7 +18,7 @@ export function statusTiles(st) {
   return [
     tile('Due next', when(st.next_due), null),
     st.stale ? tile('Running', 'unknown') : tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    !st.partial && tile('Backlog', count(waiting), nobody ? 'no node can run some of them' : age > 0 && `the oldest for ${span(age)}`, nobody ? 'warn' : ''),
+    !st.partial && tile('Backlog', count(waiting), nobody ? `no node can run ${waiting === 1 ? 'it' : 'some of them'}` : age > 0 && `the oldest for ${span(age)}`, nobody ? 'warn' : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
