@@ -345,8 +345,8 @@ var pages = []struct {
 	name, fragment string
 	height         int64
 }{
-	{"jobs", "jobs", 1100}, {"job", "jobs/billing%2Finvoices", 1500}, {"timeline", "timeline", 900}, {"plots-minute", "plots", 900},
-	{"week", "week", 900}, {"cluster", "cluster", 760}, {"retried", "", 700},
+	{"jobs", "jobs", 1100}, {"job", "jobs/billing%2Finvoices", 1320}, {"timeline", "timeline", 900}, {"plots-minute", "plots", 900},
+	{"week", "week", 900}, {"cluster", "cluster", 860}, {"retried", "", 700},
 }
 
 // testPages looks at every page in light and dark, wide and narrow: that what is

@@ -243,7 +243,7 @@ func TestFormPicture(t *testing.T) {
 	d := newDesk(t)
 	_, err := d.s.Declare(t.Context(), "billing", []chronos.Job{{ID: "billing/invoices", Description: "Sends what is due today", Handler: "work"}})
 	d.must(err)
-	d.look(1200, 800, "light")
+	d.look(1200, 836, "light")
 	d.visit("edit/billing/invoices")
 	d.fill("schedule", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI")
 	d.has("#schedule-preview", "Monday to Friday")

@@ -64,7 +64,7 @@ func lookAtFirstPage(t *testing.T, b *browser, _ *single) {
 func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 	b.visit("kinds/booking")
 	b.has("#groups", "31.02.")
-	b.inspect("kind", 1300)
+	b.inspect("kind", 1205)
 	b.click("[data-figure=queue]")
 	b.has("h1", "Groups of booking")
 	b.visit("groups")
