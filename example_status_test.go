@@ -275,5 +275,5 @@ func ExampleScheduler_Findings() {
 	}
 	// Output:
 	// critical: payout failing: the bank is closed
-	// fix the cause, then: chronos redrive payout --all; or accept it: chronos dismiss payout --all
+	// fix the cause, then: chronos redrive payout --all; or accept it: chronos dismiss payout --all --owed
 }

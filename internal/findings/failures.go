@@ -155,10 +155,11 @@ func (l *look) unrepaired(j *job) *Finding {
 		f.Subject.Group = t.group
 	}
 	owner := nameOf(j.id, f.Subject.Group)
+	share := ""
 	if t.schedules > 1 {
-		owner += fmt.Sprintf(", for %d of its %d schedules,", t.schedules, j.state.GroupSchedules)
+		share = fmt.Sprintf(" for %d of its %d schedules", t.schedules, j.state.GroupSchedules)
 	}
-	f.Text = sentence("%s of %s failed%s", l.amount(t.tally, "execution"), owner, l.when(t.tally))
+	f.Text = sentence("%s of %s failed%s%s", l.amount(t.tally, "execution"), owner, share, l.when(t.tally))
 	commands := redriveOrDismiss(j.id + " --all --owed")
 	switch {
 	case t.count == 1 && (t.hasOwnRun || t.schedules > 0) && (!l.isCut || j.hasOnlyRepeatedRuns()):
