@@ -17,13 +17,16 @@ import (
 
 func TestTroubles(t *testing.T) {
 	t.Parallel()
+	var all report
+	defer all.compare(t, "troubles.txt")
 	for _, trouble := range troubles.All {
 		t.Run(trouble.Name, func(t *testing.T) {
+			all.begin(trouble.Name)
 			log, opts := withLog()
 			troubles.Play(t, opts, func(s *troubles.Service) {
 				trouble.Cause(s)
 				f := want(s.T, s.Scheduler, strings.TrimSpace(fmt.Sprint(trouble.Code, " ", trouble.Job, " ", trouble.Group)))[0]
-				t.Logf("%s Repair: %s", f.Text, f.Repair)
+				all.addWords(f)
 				hasError := f.Error == troubles.ErrRefused.Error()
 				if f.Severity != trouble.Severity || hasError != trouble.HasError || f.Repair == "" || time.Since(f.Since) < 10*time.Minute || f.Since.Before(rig.Epoch) {
 					t.Errorf("the finding is %+v", f)
