@@ -168,3 +168,16 @@ func TestResumeGroupsBefore(t *testing.T) {
 		b.says(exitDone, "paused-groups book", "broken", "holiday", "later", "!forgotten")
 	})
 }
+
+func TestWhyRepairsOnlyItsGroup(t *testing.T) {
+	inBank(t, chronos.Job{Misfire: chronos.MisfireAll}, func(_ *testing.T, b *bank) {
+		b.mended = true
+		for _, name := range []string{"ann", "bob", "away"} {
+			b.subscribe(name, "* * * * *")
+		}
+		b.r.Must(b.r.PauseGroup(b.r.Ctx, "book", "away", "holiday"))
+		b.pauseFor("book", 2)
+		b.says(exitDone, "why book --group away", "!--never-ran")
+		b.says(exitDone, b.printedRedrives("why book --group ann", 1)[0]+" --wait", "2 runs succeeded")
+	})
+}

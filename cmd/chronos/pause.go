@@ -20,7 +20,11 @@ func (c *command) pauseCommand() *cobra.Command {
 items wait, too, and with Job.Parallel all its triggers. What is running
 continues.
 
-With --group, only that group stops, with its schedule, retries and later items.`,
+With --group, only that group stops, with its schedule, retries and later items.
+That excludes --until and --hold-all.
+
+Skipped due times of a job with MisfireAll stay owed, and "chronos status" asks
+you to run them. If a customer owes nothing for the pause, dismiss them.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
   chronos pause bookings --group account/17 --note "disputed"`,

@@ -164,7 +164,7 @@ func (c *command) reportScheduled(req scheduleRequest, done scheduleResult) erro
 	if c.json {
 		return c.printJSON(done)
 	}
-	outcome := "is due next at " + c.formatTime(done.NextDue)
+	outcome := "is due next at " + c.formatTime(done.NextDue) + ", in your time zone"
 	if done.NextDue.IsZero() {
 		outcome = "has the schedule, but no next due time now; see " + groupCommand("schedules", req.job, req.group)
 	}

@@ -86,8 +86,20 @@ func (g groupState) isConcerned(f finding) bool {
 		return true
 	case code == findings.GroupsPaused:
 		return f.Subject.Group == "" && g.isPausedByPerson
+	case code == findings.Dropped: // the newest runs may be skipped on purpose
+		return slices.ContainsFunc(g.owed, f.concernsRun)
 	}
 	return slices.ContainsFunc(slices.Concat(g.newest, g.unfinished, g.failed, g.owed), f.concernsRun)
+}
+
+// narrowRepairs keeps the bulk commands of the server's findings from touching other groups.
+func (e *explanation) narrowRepairs(group string) {
+	for i, f := range e.findings {
+		all := " " + e.job.ID + " --all"
+		if f.Severity != "" && strings.Contains(f.Do, all) && !strings.Contains(f.Do, " --group ") {
+			e.findings[i].Do = "for this group alone, " + strings.ReplaceAll(f.Do, all, all+" --group "+findings.ShellWord(group))
+		}
+	}
 }
 
 // repeats reports whether a sentence of the command says the same as a finding of the server.

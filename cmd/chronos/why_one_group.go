@@ -55,6 +55,7 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 	if err := e.addVerdict(ctx, a, g.isConcerned); err != nil {
 		return nil, err
 	}
+	e.narrowRepairs(g.name)
 	if g.schedule != nil {
 		e.job = job{ID: id} // the job's own due times say nothing about the group
 		e.job.State.NextDue = g.schedule.NextDue
@@ -110,7 +111,7 @@ func (e *explanation) aboutScheduleOfGroup(g groupState) {
 		e.addFinding("unknown-group", advice, "Group %q has no schedule and no runs in %s.", g.name, e.job.ID)
 	case s == nil:
 		e.addFinding("no-schedule", noAdvice, "Group %q has no schedule: it runs only when it is triggered.", g.name)
-	case s.NextDue.IsZero() && !s.Paused && len(g.unfinished) == 0:
+	case s.NextDue.IsZero() && !s.Paused && !e.job.State.Retiring && len(g.unfinished) == 0:
 		e.addBlocker("exhausted", noAdvice, "The schedule of group %q has no further due time: %s", g.name, sentence(s.InWords))
 	default:
 		e.addFinding("group-schedule", noAdvice, "Group %q has its own schedule: %s", g.name, sentence(s.InWords))

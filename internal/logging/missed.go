@@ -165,10 +165,10 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 		names = append(names, j.job)
 	}
 	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names,
-		"advice", "call Backfill for the due times that you need and that do not run late")...)
+		"advice", "if you need due times that do not run late, call RedriveAll with Query.NeverRan")...)
 	for _, j := range jobs {
 		for _, field := range slices.Sorted(maps.Keys(j.leftOut)) {
-			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with Backfill, or a group's with Trigger", oneEvent,
+			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with RedriveAll and Query.NeverRan", oneEvent,
 				"job", j.job, "count", j.leftOut[field], "reason", field,
 				"advice", "before the next outage, raise the limit that reason names; for Job.Overlap, choose OverlapQueue")
 		}

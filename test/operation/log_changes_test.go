@@ -98,7 +98,7 @@ func TestLogOfAnOutage(t *testing.T) {
 			"INFO running late; the due time was missed due=2000-01-01 03:00:00 +0000 UTC job=once late=9h0m30s policy=at",
 			"WARN due times were missed while nothing could be fired catch_up=689 catch_up_max=10 count=703 first=2000-01-01 00:32:00 +0000 UTC "+
 				"jobs=4 last=2000-01-01 12:00:00 +0000 UTC most_important=[probe backup mail once] run_late=4",
-			"WARN due times are left out in spite of MisfireAll; run them with Backfill, or a group's with Trigger count=10 job=mail reason=Job.CatchUpMax")
+			"WARN due times are left out in spite of MisfireAll; run them with RedriveAll and Query.NeverRan count=10 job=mail reason=Job.CatchUpMax")
 	})
 }
 
