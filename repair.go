@@ -63,7 +63,8 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 //
 // With Query.NeverRan, it runs due times that were skipped, missed or dropped, and counts each, also toward Query.Limit. It
 // leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun, or by a PauseGroup
-// without an actor (WithActor). It never runs anything of a schedule that Unschedule has removed.
+// without an actor (WithActor). It never runs anything of a schedule that Unschedule has removed. It takes only what
+// is recorded, which lags while no node is in Run, or while NodeStatus.Behind is not zero.
 //
 // For failures, set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll
 // works in batches, while other calls and jobs go on. It refuses a Query without any filter.

@@ -15,6 +15,7 @@ import (
 
 var customersInCrowd = flag.Int("customers", 10_000, "how many customers TestCostOfAPause bills")
 
+// The redrive must reach each customer. The times depend on the machine, so the test only prints them.
 func TestCostOfAPause(t *testing.T) {
 	ordinary := billCrowd(t, false)
 	repaired := billCrowd(t, true)
@@ -43,8 +44,9 @@ func billCrowd(t *testing.T, isPaused bool) time.Duration {
 
 	all := make([]chronos.GroupSchedule[int], *customersInCrowd)
 	due := time.Now().Add(3*time.Second + time.Duration(len(all))*60*time.Microsecond).Truncate(time.Second)
+	monthly := chronos.Every(30 * day).StartingAt(due)
 	for i := range all {
-		all[i] = chronos.GroupSchedule[int]{Group: customer(i), Schedule: chronos.Every(30 * day).StartingAt(due), Payload: i}
+		all[i] = chronos.GroupSchedule[int]{Group: customer(i), Schedule: monthly, Payload: i}
 	}
 	_, err = bill.ScheduleAll(ctx, all)
 	check(err)
