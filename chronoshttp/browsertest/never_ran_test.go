@@ -20,11 +20,11 @@ func TestRunWhatAPauseHasSkipped(t *testing.T) {
 		s.MustPut(chronos.Job{ID: "bill", Handler: "h", Schedule: chronos.Cron("* * * * *"), Misfire: chronos.MisfireAll})
 	})
 	b.open(st.base, "")
-	pauseFor := func(minutes time.Duration) {
+	pauseFor := func(minutes int) {
 		play(func(s *troubles.Service) {
 			s.Pass(time.Second)
 			s.Must(s.Pause(s.Ctx, "bill", ""))
-			s.Pass(minutes * time.Minute)
+			s.Pass(time.Duration(minutes) * time.Minute)
 		})
 		b.visit("jobs/bill")
 		b.button("Resume bill")

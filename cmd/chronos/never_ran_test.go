@@ -17,11 +17,11 @@ import (
 var eachMinute = chronos.Job{Schedule: chronos.Cron("* * * * *"), Misfire: chronos.MisfireAll}
 
 // pauseFor pauses a job or group for some minutes, and returns the redrive that the resume prints.
-func (b *bank) pauseFor(what string, minutes time.Duration) string {
+func (b *bank) pauseFor(what string, minutes int) string {
 	b.t.Helper()
 	time.Sleep(time.Second)
 	b.says(exitDone, "pause "+what)
-	time.Sleep(minutes * time.Minute)
+	time.Sleep(time.Duration(minutes) * time.Minute)
 	return b.printedRedrives("resume "+what, 1)[0]
 }
 

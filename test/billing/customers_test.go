@@ -2,8 +2,10 @@ package billing
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -80,4 +82,36 @@ func TestCustomersTakeTurns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPreviousSuccessOfAGroupIsFromItsNode(t *testing.T) {
+	t.Parallel()
+	nodes := []string{"a", "b", "c"}
+	rig.InCluster(t, nodes, func(t *testing.T, c *rig.Cluster) {
+		var found atomic.Int32
+		for _, node := range nodes {
+			err := c.Nodes[node].Handle("sync", func(ctx context.Context, _ chronos.Execution) error {
+				if last, ok := chronos.PreviousSuccess(ctx); ok && string(last.Output) == node {
+					found.Add(1)
+				}
+				chronos.SetOutput(ctx, []byte(node))
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		pass(time.Second)
+		c.MustPut(chronos.Job{ID: "job", Handler: "sync", Placement: chronos.Placement{EveryNode: true}})
+		s := c.Nodes["a"]
+		_, err := s.Schedule(t.Context(), "job", "other", hourly, nil)
+		for _, group := range []string{"ada", "bob", "ada"} {
+			_, triggerErr := s.Trigger(t.Context(), "job", chronos.TriggerRequest{Group: group})
+			err = errors.Join(err, triggerErr)
+			pass(time.Second)
+		}
+		if err != nil || found.Load() != 3 {
+			t.Errorf("%d nodes have found their success: %v", found.Load(), err)
+		}
+	})
 }

@@ -358,8 +358,8 @@ func TestManySmallBackfillsSettleARange(t *testing.T) {
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("23:10:00")
-		for hour := range time.Duration(23) {
-			due := rig.At("01:00:00").Add(hour * time.Hour)
+		for hour := range 23 {
+			due := rig.At("01:00:00").Add(time.Duration(hour) * time.Hour)
 			s.must(s.Backfill(s.Ctx, "job", chronos.BackfillRequest{From: due.Add(-time.Minute), To: due.Add(time.Minute)}))
 			pass(time.Second)
 		}
@@ -437,5 +437,55 @@ func TestFindingCountsTheOpenPartOfARange(t *testing.T) {
 		s.wantOwed("2 due times")
 		s.wantRedriven(neverRan, 2)
 		s.wantOwed("")
+	})
+}
+
+func TestDismissalDoesNotCoverTheNextPause(t *testing.T) {
+	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
+		s.schedule(hourly, "")
+		s.pauseUntil("02:30:00")
+		s.must(s.DismissAll(s.Ctx, neverRan))
+		s.pauseUntil("04:30:00")
+		s.wantOwed("2 due times")
+		s.wantRedriven(neverRan, 2)
+		s.wantRuns("03:00, 04:00")
+	})
+}
+
+func TestDueTimesOutliveAnEditToAFixedDelay(t *testing.T) {
+	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
+		s.schedule(hourly, "")
+		s.StopRun()
+		s.AdvanceTo("02:10:00")
+		s.schedule(chronos.After(day), "")
+		s.Start()
+		s.wantRedriven(neverRan, 2)
+		s.wantRuns("01:00, 02:00")
+	})
+}
+
+func TestSkipRunExcusesOneDueTimeOfAnOutage(t *testing.T) {
+	inShop(t, chronos.Job{Misfire: chronos.MisfireLatest, CatchUpWindow: 2 * time.Hour}, rig.Succeed, func(s shop) {
+		s.schedule(hourly, "")
+		s.Must(s.SkipRun(s.Ctx, "job", rig.At("01:00:00")))
+		s.StopRun()
+		s.AdvanceTo("05:30:00")
+		s.Start()
+		s.wantRuns("05:00")
+		s.wantRedriven(neverRan, 3)
+		s.wantRuns("02:00, 03:00, 04:00")
+	})
+}
+
+func TestPauseBySupportStaysInAJobWithoutSchedules(t *testing.T) {
+	inShop(t, billing, rig.Succeed, func(s shop) {
+		s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "job", "ada", ""))
+		s.Must(s.PauseGroup(s.Ctx, "job", "ada", "holiday"))
+		var actors []string
+		for g, err := range s.PausedGroups(s.Ctx, "job") {
+			s.Must(err)
+			actors = append(actors, g.PausedBy)
+		}
+		rig.WantSame(s.T, "paused by", actors, []string{"support"})
 	})
 }

@@ -199,10 +199,15 @@ var relapseScenes = map[string]func(scene){
 	"relapse: another customer failed long ago": func(s scene) {
 		s.define(failIf(func(x chronos.Execution) bool { return x.Due.Hour() == 1 || (x.Group == "g000" && x.Due.Hour()%2 == 1) }), chronos.Job{})
 		subscribe(s.Service, 4, everyHour)
-		s.MustTrigger("job", chronos.TriggerRequest{Group: "item", At: rig.At("01:30:00")})
-		s.Pass(2 * hour)
-		s.MustTrigger("job", chronos.TriggerRequest{Group: "item", Replace: true}) // that failure was no run
-		s.look(2*hour, 4*hour)
+		s.look(4*hour, 4*hour)
+	},
+	"relapse: not of runs by hand": func(s scene) {
+		s.define(failsInOddHours, chronos.Job{Schedule: chronos.Cron("@yearly")})
+		for range 4 {
+			s.Pass(hour)
+			s.MustTrigger("job", chronos.TriggerRequest{})
+		}
+		s.look(minute)
 	},
 	"relapse: the job removes itself": func(s scene) {
 		s.define(failsInOddHours, chronos.Job{Schedule: everyHour, MaxRuns: 6, RemoveAfter: true})
