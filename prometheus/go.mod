@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270101090242-f61b367e2b34
+	github.com/chronos-go/chronos v0.0.0-20270101122921-ce7f059eec13
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
