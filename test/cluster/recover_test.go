@@ -24,8 +24,12 @@ func recoverAt(t *testing.T, s *chronos.Scheduler) chronos.Recovery {
 	if err != nil || plan.Done || s.Status().Ready {
 		t.Fatalf("%+v: %v", plan, err)
 	}
+	limit := 10 * time.Second
+	if plan.Leader != s.Status().Node { // that node waits for the silent ones once more
+		limit += 3 * time.Second
+	}
 	began := time.Now()
-	if done, err := s.Recover(ctx, chronos.RecoverRequest{Confirmation: plan.Confirmation}); err != nil || !done.Done || time.Since(began) > 10*time.Second {
+	if done, err := s.Recover(ctx, chronos.RecoverRequest{Confirmation: plan.Confirmation}); err != nil || !done.Done || time.Since(began) > limit {
 		t.Fatalf("%+v after %v: %v", done, time.Since(began), err)
 	}
 	return plan
