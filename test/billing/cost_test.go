@@ -43,7 +43,7 @@ func billCrowd(t *testing.T, isPaused bool) time.Duration {
 	go s.Run(ctx)
 
 	all := make([]chronos.GroupSchedule[int], *customersInCrowd)
-	due := time.Now().Add(3*time.Second + time.Duration(len(all))*60*time.Microsecond).Truncate(time.Second)
+	due := time.Now().Add(3*time.Second + time.Duration(len(all))*120*time.Microsecond).Truncate(time.Second)
 	monthly := chronos.Every(30 * day).StartingAt(due)
 	for i := range all {
 		all[i] = chronos.GroupSchedule[int]{Group: customer(i), Schedule: monthly, Payload: i}
@@ -54,7 +54,7 @@ func billCrowd(t *testing.T, isPaused bool) time.Duration {
 		check(s.Pause(ctx, "job", ""))
 	}
 	if time.Now().After(due) {
-		t.Skip("this machine has not stored the schedules before their due time")
+		t.Fatal("storing the schedules has lasted beyond their due time; run this on an idle machine")
 	}
 	time.Sleep(time.Until(due) + time.Millisecond)
 
