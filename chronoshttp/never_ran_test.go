@@ -18,14 +18,14 @@ func TestNeverRan(t *testing.T) {
 		count := func(r *rig, filter string) int {
 			return decode[neverRanJSON](r.get(base + "/executions:never-ran?" + filter).want(http.StatusOK)).Count
 		}
-		stranger := r.as(func(_ *http.Request, a Access) (string, error) {
+		denied := r.as(func(_ *http.Request, a Access) (string, error) {
 			if a.Job != "" {
 				return "", errors.New("refused")
 			}
 			return "bob", nil
 		})
-		equal(t, "for a stranger", count(stranger, ""), 0)
-		stranger.get(base + "/findings?job=a").want(http.StatusForbidden)
+		equal(t, "without access to the job", count(denied, ""), 0)
+		denied.get(base + "/findings?job=a").want(http.StatusForbidden)
 		equal(t, "owed", count(r, "owed=true"), 0)
 
 		const redrive = base + "/executions:redrive?job=a&"
