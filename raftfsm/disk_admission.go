@@ -216,11 +216,11 @@ func (n *Node) awaitSpace(ctx context.Context, cmds []*Command) error {
 }
 
 func (n *Node) waitWhile(ctx context.Context, busy func() bool) error {
-	for waited := time.Duration(0); busy(); waited += measureWaitingEvery {
+	for began := time.Now(); busy(); {
 		if err := n.Err(); err != nil {
 			return err
 		}
-		if waited >= spacePatience {
+		if time.Since(began) >= spacePatience {
 			return fmt.Errorf("%w: freeing space takes more than %v; try again", store.ErrDiskFull, spacePatience)
 		}
 		if !sleep(ctx, measureWaitingEvery) {

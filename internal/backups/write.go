@@ -149,7 +149,7 @@ const (
 // yield leaves the processor to the start of many attempts. It gives up soon, so that a scheduler that is
 // always busy has backups, too.
 func (k *Keeper) yield() {
-	for waited := time.Duration(0); waited < yieldMax && k.Busy(yieldAhead); waited += yieldStep {
+	for began := time.Now(); time.Since(began) < yieldMax && k.Busy(yieldAhead); {
 		time.Sleep(yieldStep)
 	}
 }

@@ -91,12 +91,15 @@ func lockWithin(interrupt <-chan struct{}, path, dir string, limit time.Duration
 	if err != nil {
 		return nil, err
 	}
-	for waited := time.Duration(0); ; waited += lockRetry {
+	began := time.Now()
+	for noticed := false; ; {
 		err = tryLock(f)
+		waited := time.Since(began) // on a busy machine, a round takes much longer than lockRetry
 		if !errors.Is(err, errTaken) || waited >= limit {
 			break
 		}
-		if waited == lockNotice { // a shorter wait is not worth a notice
+		if waited >= lockNotice && !noticed { // a shorter wait is not worth a notice
+			noticed = true
 			if h := readHolder(path); h.process == thisProcess() {
 				limit = min(limit, lockWait) // this program has opened it twice: a long wait would not help
 			} else {
