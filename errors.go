@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -91,6 +92,9 @@ func noExecution(id string) error {
 func startError(err error) error {
 	if peers := (*raftfsm.PeersError)(nil); errors.As(err, &peers) {
 		return invalid(peers.Path, "%s", peers.Reason)
+	}
+	if unfit := (*disk.UnfitError)(nil); errors.As(err, &unfit) {
+		return invalid("Options.Dir", "%v", unfit)
 	}
 	if address := (*raftfsm.AdvertiseError)(nil); errors.As(err, &address) {
 		return invalid("Options.Cluster.Advertise", "%v", address)

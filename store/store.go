@@ -293,6 +293,9 @@ func (s *Store) openState(name string) error {
 		return err
 	}
 	dir := s.layout.GenerationDir(name)
+	if err := statedir.HideOtherLogs(dir); err != nil {
+		return err
+	}
 	clean, err := s.layout.CheckClean(name)
 	if err != nil {
 		return err

@@ -21,7 +21,9 @@ import (
 
 // notCopied are the parts of a directory that its state does not depend on. A copy of peers.json would
 // ask for a recovery of the cluster.
-var notCopied = map[string]bool{"chronos.lock": true, "reserve": true, "quarantine": true, "restore": true, "peers.json": true, "diverged": true}
+var notCopied = map[string]bool{
+	"chronos.lock": true, disk.RunningName: true, "reserve": true, "quarantine": true, disk.ScratchDir: true, "peers.json": true, "diverged": true,
+}
 
 const (
 	copyHeadroom  = 64 << 20  // bytes that opening a copy writes at most
@@ -126,7 +128,7 @@ func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
 		}
 		for _, e := range entries {
 			relative := filepath.Join(path, e.Name())
-			if notCopied[relative] {
+			if notCopied[relative] || !disk.IsOwn(dir, relative) {
 				continue
 			}
 			info, err := os.Stat(filepath.Join(dir, relative))

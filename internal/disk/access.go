@@ -37,10 +37,15 @@ func ExplainAccess(dir string, err error) error {
 }
 
 // firstDenied returns the first file or directory that this process may not use: dir itself, a file
-// in it or, if dir does not exist, the directory in which it would be created.
+// of Chronos in it or, if dir does not exist, the directory in which it would be created.
 func firstDenied(dir string) (path string, found bool) {
 	err := filepath.WalkDir(dir, func(at string, d fs.DirEntry, err error) error {
+		relative, _ := filepath.Rel(dir, at) // both are absolute
+		isOwn := at == dir || IsOwn(dir, relative)
 		switch {
+		case !isOwn && d.IsDir():
+			return filepath.SkipDir
+		case !isOwn:
 		case err != nil && at == dir:
 			return filepath.SkipAll // deniedParent finds out why
 		case err != nil || denied(at, d.IsDir()):

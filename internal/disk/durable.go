@@ -21,15 +21,10 @@ func SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// SyncFiles makes all files of a directory durable, and their names: they survive a power cut. The
-// directory must not have subdirectories.
-func SyncFiles(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		f, err := os.OpenFile(filepath.Join(dir, e.Name()), os.O_RDWR, 0)
+// SyncFiles makes files of a directory durable, and their names: they survive a power cut.
+func SyncFiles(dir string, names []string) error {
+	for _, name := range names {
+		f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
 		if err != nil {
 			return err
 		}

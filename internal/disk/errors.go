@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -16,6 +17,11 @@ var (
 	// ErrNoRoom means that a copy of the state does not fit. Smaller writes still succeed.
 	ErrNoRoom = errors.New("no room for a copy")
 )
+
+// UnfitError means that Chronos cannot keep its data in a directory, although nothing is damaged.
+type UnfitError struct{ Dir, Reason string }
+
+func (e *UnfitError) Error() string { return strconv.Quote(e.Dir) + " " + e.Reason }
 
 // IsFull reports whether an error means that a disk or quota is full. Bolt and Badger turn some
 // errors of the operating system into text, so the text counts, too.

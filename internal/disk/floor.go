@@ -40,7 +40,7 @@ func (g *Guard) measureFloorLocked(free, total uint64) floor {
 	if time.Since(g.measuredAt) < floorLasts && !wouldRefuse {
 		return g.floor
 	}
-	own := UsageBelow(g.dir)
+	own := OwnUsage(g.dir, ".")
 	g.floor = floor{bytes: min(g.minFree, max((own+int64(free))/floorShare, leastFloor))}
 	if 2*own >= int64(total-free) { // Chronos itself fills the volume
 		g.floor.loan = loanOf(g.floor.bytes)

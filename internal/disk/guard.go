@@ -101,7 +101,7 @@ func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
 	}
 	g.minFree = sizeOr(opts.Floor, highest)
 	g.hasFixedFloor = opts.Floor != 0
-	share := int64(min(free, unlimited)) + UsageBelow(dir)
+	share := int64(min(free, unlimited)) + OwnUsage(dir, ".")
 	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare), max(share/reserveShare, leastReserve)))
 	if info, err := os.Stat(g.path); err == nil {
 		g.hasReserve = info.Size() > 0

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ func Quarantine(dir string, names []string, reason string) (string, error) {
 	if err := os.MkdirAll(root, 0o700); err != nil {
 		return "", err
 	}
-	if err := keepNewest(root, quarantineKeep-1); err != nil {
+	if err := keepNewest(dir, quarantineKeep-1); err != nil {
 		return "", err
 	}
 	to, err := newQuarantine(root)
@@ -39,9 +40,12 @@ func Quarantine(dir string, names []string, reason string) (string, error) {
 	}
 	moved := false
 	for _, name := range names {
-		err := os.Rename(filepath.Join(dir, name), filepath.Join(to, name))
+		err := os.Rename(filepath.Join(dir, name), filepath.Join(to, filepath.Base(name)))
 		if err == nil {
 			moved = true
+			if err := returnOthers(to, dir, name); err != nil {
+				return "", err
+			}
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			if !moved {
 				err = errors.Join(err, os.RemoveAll(to))
@@ -50,6 +54,36 @@ func Quarantine(dir string, names []string, reason string) (string, error) {
 		}
 	}
 	return to, errors.Join(SyncDir(to), SyncDir(root), SyncDir(dir))
+}
+
+// returnOthers moves the files back that Chronos has not made, after their folder has gone to a quarantine. That folder
+// goes as a whole, because a kill must not leave a part of a state.
+func returnOthers(quarantine, dir, folder string) error {
+	if !isShared(folder) {
+		return nil
+	}
+	info, err := os.Lstat(filepath.Join(quarantine, folder))
+	if err != nil || !info.IsDir() { // the files behind a link have not moved
+		return err
+	}
+	_, others, err := List(quarantine, folder)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	err = os.Mkdir(filepath.Join(dir, folder), info.Mode().Perm())
+	for _, name := range others {
+		err = errors.Join(err, os.Rename(filepath.Join(quarantine, folder, name), filepath.Join(dir, folder, name)))
+	}
+	return err
+}
+
+// Quarantines returns the paths of the quarantines in dir, oldest first.
+func Quarantines(dir string) (paths []string) {
+	names, _, _ := List(dir, quarantineName) // most directories have none
+	for _, name := range names {
+		paths = append(paths, filepath.Join(dir, quarantineName, name))
+	}
+	return paths
 }
 
 // newQuarantine creates a directory for files that are moved away. Its name begins with the time,
@@ -74,22 +108,18 @@ func newQuarantine(root string) (string, error) {
 
 // QuarantineBefore returns the path of the oldest quarantine in dir, or "" if no quarantine is older than t.
 func QuarantineBefore(dir string, t time.Time) string {
-	root := filepath.Join(dir, quarantineName)
-	entries, _ := os.ReadDir(root) // most directories have none
-	if len(entries) == 0 || entries[0].Name() >= t.UTC().Format(stampLayout) {
+	all := Quarantines(dir)
+	if len(all) == 0 || filepath.Base(all[0]) >= t.UTC().Format(stampLayout) {
 		return ""
 	}
-	return filepath.Join(root, entries[0].Name())
+	return all[0]
 }
 
 // keepNewest removes the oldest quarantines, so that keep of them stay.
-func keepNewest(root string, keep int) error {
-	entries, err := os.ReadDir(root) // sorted by name, so by time
-	if err != nil {
-		return err
-	}
-	for i := range max(0, len(entries)-keep) {
-		if err := os.RemoveAll(filepath.Join(root, entries[i].Name())); err != nil {
+func keepNewest(dir string, keep int) error {
+	all := Quarantines(dir)
+	for _, path := range all[:max(0, len(all)-keep)] {
+		if err := os.RemoveAll(path); err != nil {
 			return err
 		}
 	}
@@ -103,15 +133,8 @@ func MarkDispensable(quarantine string) error {
 }
 
 // Dispensable returns the paths of the quarantines in dir that MarkDispensable has marked.
-func Dispensable(dir string) (paths []string) {
-	root := filepath.Join(dir, quarantineName)
-	entries, _ := os.ReadDir(root) // most directories have none
-	for _, e := range entries {
-		if _, err := os.Stat(filepath.Join(root, e.Name(), dispensableName)); err == nil {
-			paths = append(paths, filepath.Join(root, e.Name()))
-		}
-	}
-	return paths
+func Dispensable(dir string) []string {
+	return slices.DeleteFunc(Quarantines(dir), func(path string) bool { return !exists(filepath.Join(path, dispensableName)) })
 }
 
 // RemoveDispensable removes these quarantines.

@@ -18,6 +18,9 @@ import (
 // those of a compaction or a snapshot.
 const probeFiles = 8
 
+// probePrefix begins the names of files that exist only for a moment.
+const probePrefix = "chronos.probe."
+
 // ShortageError means that files cannot be created at the moment. It matches ErrFull.
 type ShortageError struct {
 	dir   string
@@ -117,7 +120,7 @@ func (g *Guard) probe(count int) error {
 		}
 	}()
 	for i := range count {
-		f, err := os.OpenFile(filepath.Join(g.dir, "probe."+strconv.Itoa(i)), os.O_CREATE|os.O_WRONLY, 0o600)
+		f, err := os.OpenFile(filepath.Join(g.dir, probePrefix+strconv.Itoa(i)), os.O_CREATE|os.O_WRONLY, 0o600)
 		if isShortage(err) {
 			return &ShortageError{g.dir, errors.Unwrap(err)} // without the name of the file
 		}

@@ -39,5 +39,5 @@ func (rs *Restorer) RemoveScratch() error {
 	if rs.InMemory {
 		return nil
 	}
-	return os.RemoveAll(rs.scratchDir())
+	return disk.RemoveScratch(rs.Dir)
 }

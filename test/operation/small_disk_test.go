@@ -30,7 +30,7 @@ const (
 func dataBytes(dir string) int64 {
 	bytes := disk.Usage(dir)
 	memtables, _ := filepath.Glob(filepath.Join(dir, "state", "*", "*.mem"))
-	ofRestore, _ := filepath.Glob(filepath.Join(dir, "restore", "state", "*", "*.mem"))
+	ofRestore, _ := filepath.Glob(filepath.Join(dir, disk.ScratchDir, "state", "*", "*.mem"))
 	for _, path := range append(memtables, ofRestore...) {
 		bytes -= disk.Usage(path)
 	}

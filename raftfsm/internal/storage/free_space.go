@@ -47,7 +47,7 @@ func (s *snapshotStore) measure(f *space.Files) {
 			f.Copies += disk.Usage(filepath.Join(s.dir, name))
 		}
 	}
-	all, _ := s.quietFiles.List()
+	all, _ := s.listAll()
 	if len(all) == 0 {
 		return
 	}
@@ -77,7 +77,7 @@ func (s *snapshotStore) dropOlder() error {
 	if err := disk.RemoveDispensable(filepath.Dir(s.dir)); err != nil {
 		return err
 	}
-	all, err := s.quietFiles.List()
+	all, err := s.listAll()
 	if err != nil || len(all) < 2 {
 		return err
 	}
@@ -133,14 +133,14 @@ const ResentEntries = 32
 // freeSpace removes what a start can do without, if the disk has no room for another snapshot: the copies that a
 // killed process was writing, the older snapshot, and the log up to the newest. It leaves damage to the later steps.
 func (r *recovery) freeSpace() {
-	snapshots := disk.UsageBelow(filepath.Join(r.cfg.Dir, snapshotDir))
+	snapshots := disk.OwnUsage(r.cfg.Dir, snapshotDir)
 	spare := r.guard.Spare()
-	filledByOthers := spare+r.guard.Loan()+disk.UsageBelow(r.cfg.Dir) < 0
+	filledByOthers := spare+r.guard.Loan()+disk.OwnUsage(r.cfg.Dir, ".") < 0
 	if spare >= snapshots/snapshotsKept || filledByOthers {
 		return
 	}
 	_ = os.Remove((&logDraft{dir: r.cfg.Dir}).path())
-	_ = os.RemoveAll(filepath.Join(r.cfg.Dir, disk.ScratchDir))
+	_ = disk.RemoveScratch(r.cfg.Dir)
 	if err := errors.Join(store.RemoveUnusedCopies(r.cfg.Dir), r.keepOnlyNewestSnapshot()); err != nil {
 		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err,
 			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")

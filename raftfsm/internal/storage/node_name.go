@@ -13,6 +13,10 @@ import (
 // does, and changes no file of the log. The name is "" if the directory is new, or if its log is damaged,
 // which Open then reports.
 func NodeName(cfg Config) (name string, err error) {
+	const isMember = true
+	if err := disk.CheckNames(cfg.Dir, isMember); err != nil {
+		return "", err
+	}
 	lock, err := disk.AwaitDirUntil(cfg.Interrupt, cfg.Dir, cfg.LockTimeout, cfg.Logger)
 	if err != nil {
 		return "", err

@@ -85,12 +85,15 @@ func (r *recovery) lockDir() (err error) {
 	if r.cfg.Dir == "" {
 		return errors.New("Config.Dir is empty")
 	}
+	if err := disk.CheckNames(r.cfg.Dir, r.cfg.Cluster != nil); err != nil {
+		return err
+	}
 	begun := time.Now()
 	if r.lock, err = disk.AwaitDirUntil(r.cfg.Interrupt, r.cfg.Dir, r.cfg.LockTimeout, r.log); err != nil {
 		return err
 	}
 	r.waitedForLock = time.Since(begun)
-	return nil
+	return disk.CheckMappings(r.cfg.Dir)
 }
 
 // smallFiles is more than a start writes beside the log and the state.

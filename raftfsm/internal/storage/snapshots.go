@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -29,7 +30,7 @@ const snapshotsKept = 2
 
 const (
 	snapshotMagic   = "CHRSNAP1"
-	snapshotDir     = "snapshots"
+	snapshotDir     = disk.SnapshotDir
 	snapshotTemp    = ".tmp"
 	snapshotContent = "state.bin"
 )
@@ -40,8 +41,7 @@ const (
 // and JSON file differ is not listed. The header also says which log the snapshot belongs to.
 type snapshotStore struct {
 	files           *raft.FileSnapshotStore
-	quietFiles      *raft.FileSnapshotStore // the same without a log, for frequent lists
-	guard           *disk.Guard             // nil until the directory is open
+	guard           *disk.Guard // nil until the directory is open
 	dir             string
 	log             *slog.Logger
 	logID           string // of the log in raft.db; "" while that is unknown
@@ -55,43 +55,62 @@ type snapshotStore struct {
 // openSnapshots opens the snapshots of a directory, and removes those that are not complete.
 func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapshotStore, error) {
 	const retainAll = math.MaxInt // this package removes old snapshots itself, because Raft's removal is not crash-safe
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, retainAll, raftLog)
+	_, others, _ := disk.List(dir, snapshotDir)
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, retainAll, withoutWarnings{raftLog})
 	if err != nil {
 		return nil, err
 	}
 	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func(*raft.SnapshotMeta) {}}
-	if s.quietFiles, err = raft.NewFileSnapshotStoreWithLogger(dir, retainAll, hclog.NewNullLogger()); err != nil {
-		return nil, err
-	}
 	if runtime.GOOS == "windows" {
 		s.readers = &snapshotReaders{}
 	}
-	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
-	if err := os.Chmod(s.dir, 0o700); err != nil {
-		return nil, err
+	if len(others) == 0 { // else the folder is shared, and Create protects each snapshot
+		if err := os.Chmod(s.dir, 0o700); err != nil {
+			return nil, err
+		}
 	}
 	return s, errors.Join(s.removeUnfinished(), disk.SyncDir(dir))
 }
 
+// withoutWarnings is the logger of Raft's store of snapshots, which warns of each folder that is no snapshot.
+type withoutWarnings struct{ hclog.Logger }
+
+func (withoutWarnings) Warn(string, ...any) {}
+
 // removeUnfinished removes snapshots that an earlier process was writing or removing. Raft does not.
 func (s *snapshotStore) removeUnfinished() error {
-	entries, err := os.ReadDir(s.dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), snapshotTemp) {
-			if err := os.RemoveAll(filepath.Join(s.dir, e.Name())); err != nil {
-				return err
-			}
+	names, err := s.allNames()
+	for _, name := range names {
+		if strings.HasSuffix(name, snapshotTemp) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, name)))
 		}
 	}
-	return nil
+	return err
+}
+
+// listAll returns the complete snapshots that have a readable description, newest first. Raft's own list has each
+// folder with a file meta.json.
+func (s *snapshotStore) listAll() (all []*raft.SnapshotMeta, err error) {
+	names, err := s.allNames()
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join(s.dir, name, "meta.json"))
+		if disk.LacksDescriptors(err) {
+			return nil, err
+		}
+		m := &raft.SnapshotMeta{}
+		if json.NewDecoder(bytes.NewReader(text)).Decode(m) == nil && m.ID == name {
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b *raft.SnapshotMeta) int {
+		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index), cmp.Compare(b.ID, a.ID))
+	})
+	return all, err
 }
 
 // listKept returns the newest snapshotsKept snapshots, newest first.
 func (s *snapshotStore) listKept() ([]*raft.SnapshotMeta, error) {
-	all, err := s.files.List()
+	all, err := s.listAll()
 	return all[:min(len(all), snapshotsKept)], err
 }
 
@@ -130,7 +149,7 @@ func (s *snapshotStore) keepNewest(count int) error {
 func (s *snapshotStore) renameOld(kept int) (paths []string, err error) {
 	s.listing.Lock()
 	defer s.listing.Unlock()
-	all, err := s.files.List()
+	all, err := s.listAll()
 	if err != nil || len(all) <= kept {
 		return nil, err
 	}
@@ -154,6 +173,10 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	sink, err := s.files.Create(v, index, term, c, ci, t)
 	if err != nil {
 		return nil, errors.Join(err, s.removeUnfinished())
+	}
+	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
+	if err := os.Chmod(filepath.Join(s.dir, sink.ID()+snapshotTemp), 0o700); err != nil {
+		return nil, errors.Join(err, sink.Cancel())
 	}
 	h := newHeader(s.logID, &raft.SnapshotMeta{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci})
 	if _, err := sink.Write(h.encode()); err != nil {
@@ -328,7 +351,7 @@ var errOldSnapshot = errors.New("an old snapshot was in use, and is not removed 
 func (s *snapshotStore) checkOldRemoved() error {
 	s.listing.RLock()
 	defer s.listing.RUnlock()
-	all, err := s.files.List()
+	all, err := s.listAll()
 	if len(all) > snapshotsKept {
 		return errOldSnapshot
 	}
@@ -337,17 +360,8 @@ func (s *snapshotStore) checkOldRemoved() error {
 
 // allNames lists all snapshots, also damaged ones.
 func (s *snapshotStore) allNames() ([]string, error) {
-	entries, err := os.ReadDir(s.dir)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, e := range entries {
-		if e.IsDir() {
-			names = append(names, e.Name())
-		}
-	}
-	return names, nil
+	names, _, err := disk.List(filepath.Dir(s.dir), snapshotDir)
+	return names, err
 }
 
 // snapshotHeader precedes the content of a snapshot. It names the log that the snapshot belongs

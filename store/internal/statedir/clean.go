@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -38,11 +37,15 @@ type listedFile struct {
 // checksums, so that the next start notices any change.
 func (l Layout) WriteClean(gen string) error {
 	dir := l.GenerationDir(gen)
-	if err := disk.SyncFiles(dir); err != nil {
-		return err
-	}
 	files, err := listFiles(dir)
 	if err != nil {
+		return err
+	}
+	var names []string
+	for _, f := range files {
+		names = append(names, f.name)
+	}
+	if err := disk.SyncFiles(dir, names); err != nil {
 		return err
 	}
 	var b bytes.Buffer
@@ -131,7 +134,9 @@ func parseClean(content []byte, gen string) ([]listedFile, error) {
 		if _, err := fmt.Sscanf(lines.Text(), "%d %x %s", &f.size, &f.hash, &f.name); err != nil {
 			return nil, damage.Errorf("%w", err)
 		}
-		files = append(files, f)
+		if ownFile.MatchString(f.name) { // older releases list all files
+			files = append(files, f)
+		}
 	}
 	return files, nil
 }
@@ -147,9 +152,7 @@ func cutLastLine(content []byte) (body []byte, last string, ok bool) {
 	return content[:i+1], string(text[i+1:]), true
 }
 
-// listFiles returns the names and sizes of the files in dir, sorted by name, for the list that a clean
-// stop writes. Anything but a regular file is an error. So is a name with a space or newline, which are
-// the separators of that list.
+// listFiles returns the names and sizes of a generation's own files, sorted by name.
 func listFiles(dir string) ([]listedFile, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -157,11 +160,14 @@ func listFiles(dir string) ([]listedFile, error) {
 	}
 	files := make([]listedFile, 0, len(entries))
 	for _, e := range entries {
+		if !ownFile.MatchString(e.Name()) {
+			continue
+		}
 		info, err := e.Info()
 		if err != nil {
 			return nil, err
 		}
-		if !info.Mode().IsRegular() || strings.ContainsAny(e.Name(), " \n") {
+		if !info.Mode().IsRegular() {
 			return nil, damage.Errorf("%q does not belong there", filepath.Join(dir, e.Name()))
 		}
 		files = append(files, listedFile{name: e.Name(), size: info.Size()})

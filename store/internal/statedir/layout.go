@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 )
 
 // Name is the name of the state directory, within the directory of the program.
-const Name = "state"
+const Name = disk.StateDir
 
 const genPrefix = "gen-"
 
@@ -116,17 +117,8 @@ func genNumber(name string) (uint64, bool) {
 // Generations lists the generations that exist: directories with one copy of the state each.
 // Normally there is one.
 func (l Layout) Generations() ([]string, error) {
-	entries, err := os.ReadDir(l.Path)
-	if err != nil {
-		return nil, err
-	}
-	var gens []string
-	for _, e := range entries {
-		if _, ok := genNumber(e.Name()); ok {
-			gens = append(gens, e.Name())
-		}
-	}
-	return gens, nil
+	names, _, err := disk.List(filepath.Dir(l.Path), Name)
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, genPrefix) }), err
 }
 
 // NewGeneration creates the directory for another copy of the state, with a higher number than all others.

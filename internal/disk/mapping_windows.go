@@ -1,0 +1,4 @@
+package disk
+
+// CheckMappings returns nil, because each file system of Windows has shared memory maps.
+func CheckMappings(string) error { return nil }
