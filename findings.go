@@ -120,6 +120,7 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.DiskFree = raft.DiskFree
 	n.DiskTotal = raft.DiskTotal
 	n.Room = s.node.RoomUse()
+	n.TornCopy = s.node.TornCopy()
 	n.Warnings = s.node.Warnings()
 	n.Stuck = s.dispatcher.Stuck()
 	n.Behind = s.planner.Behind()

@@ -53,6 +53,7 @@ func (n *Node) closeAll(limit time.Duration) error {
 	n.closeErr = err
 	if err == nil {
 		n.startSucceeded() // after a clean close, this start does not count as crashed
+		n.dir.MarkStopped()
 	}
 	n.dir.Unlock()
 	return err

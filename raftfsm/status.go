@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"github.com/chronos-go/chronos/raftfsm/internal/machine"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -53,6 +54,12 @@ func (n *Node) Status() Status {
 	}
 	return s
 }
+
+// TornCopy says that a node has started from a copy of its directory that may lack the last changes.
+type TornCopy = storage.TornCopy
+
+// TornCopy returns nil unless the directory comes from a torn copy, and still has the torn files.
+func (n *Node) TornCopy() *TornCopy { return n.dir.TornCopy() }
 
 // Stopped returns a channel that is closed when the state machine stops. It stops when the node
 // closes, or at an error that it must not skip.

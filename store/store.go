@@ -69,6 +69,9 @@ type Options struct {
 	// Temporary is for a state that is read a few times and then removed. Restore does not read it back. Badger
 	// has a smaller memtable, so each flush goes in parts; it never compacts, and its tables' pages are released.
 	Temporary bool
+	// Copied is for a directory that was copied while a store had it open, so that its files are of different moments.
+	// Open accepts the state of any of them, and verifies all records before it returns.
+	Copied bool
 	// NoSync turns durability off, for tests.
 	NoSync bool
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
@@ -321,6 +324,9 @@ func (s *Store) openState(name string) error {
 	}
 	if err := s.loadMetaRecords(); err != nil {
 		return err
+	}
+	if s.opts.Copied {
+		s.gen.noteFlushed(s.Index())
 	}
 	return s.gen.watermark.Compare(s.applied.Load().Index) // fails if Badger has lost a flush
 }

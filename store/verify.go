@@ -107,7 +107,7 @@ func (s *Store) verifyStart() error {
 	files, _, _ := s.FileBytes()
 	switch {
 	case s.opts.InMemory:
-	case s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen && (s.unclean || files <= bytesMax):
+	case s.opts.Copied, s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen && (s.unclean || files <= bytesMax):
 		return s.Verify(s.ctx)
 	default:
 		s.wg.Go(s.verifyAndReport)

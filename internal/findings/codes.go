@@ -25,6 +25,7 @@ const (
 	BackupOverdue  Code = "backup-overdue"
 	BackupFailing  Code = "backup-failing"
 	Restored       Code = "restored"
+	TornCopy       Code = "torn-copy"
 	Stuck          Code = "stuck"
 	Crowd          Code = "crowd"
 )
@@ -60,7 +61,7 @@ const (
 // Codes has all codes, in the order in which findings of one severity are listed.
 var Codes = []Code{
 	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
-	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, RestoreHeld,
+	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, TornCopy, RestoreHeld,
 	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
 	Stalled, Overloaded, Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
 }

@@ -16,7 +16,7 @@ const (
 // loggedElsewhere has the findings whose beginning and end the part that notices them logs at once.
 var loggedElsewhere = []Code{
 	SchedulerError, NoLeader, NotReady, OtherCluster, Unreachable, NoSpareVoter, NotPurged, NoRoom, DiskFull,
-	NodeSilent, BackupTaken, BackupFailing, Restored, Crowd, Nobody, Overdue,
+	NodeSilent, BackupTaken, BackupFailing, Restored, TornCopy, Crowd, Nobody, Overdue,
 }
 
 // A journal writes the lines about findings.

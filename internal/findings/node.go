@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ type Node struct {
 
 	BackupTaken, BackupOverdue, BackupFailing bool
 	RestoredAt, RepeatFrom                    time.Time // of a restore that may have lost calls
+	TornCopy                                  *raftfsm.TornCopy
 
 	Stuck         int
 	Behind        time.Duration
@@ -71,6 +73,7 @@ func (l *look) checkNode() {
 	l.checkCluster()
 	l.checkDisk()
 	l.checkBackups()
+	l.checkCopy()
 	if n.Stuck > 0 {
 		l.addForNode(n.Name, Stuck, Warning, "let the handlers return when their contexts end",
 			sentence("node %s has given up %s whose handler has not returned", n.Name, plural(n.Stuck, "attempt")))
@@ -184,6 +187,18 @@ func (l *look) checkBackups() {
 			Repair: "repeat the program's calls since then",
 		})
 	}
+}
+
+func (l *look) checkCopy() {
+	c := l.node.TornCopy
+	if c == nil || l.hasLasted(c.StartedAt.UnixNano(), recentFor) {
+		return
+	}
+	l.add(&Finding{
+		Code: TornCopy, Severity: Warning, Subject: Subject{Node: l.node.Name}, Since: c.StartedAt,
+		Text:   sentence("the directory was copied while the program ran, and has the state of %s, so later changes may be lost", c.StateOf.Format(time.DateTime+" MST")),
+		Repair: "repeat the program's calls since then, and delete the torn files in quarantine/" + filepath.Base(c.Path),
+	})
 }
 
 // checkRun reports that no node is in Run, although there is work. It needs l.hasBacklog.

@@ -102,6 +102,8 @@ type Directory struct {
 	lock       *store.DirLock     // nil in memory
 	lastIndex  uint64             // last entry in the log and the snapshots
 	startPoint *raft.SnapshotMeta // see SnapshotsForStart; nil if there is none
+
+	hadTornCopy bool // at the start
 }
 
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
@@ -129,6 +131,7 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	d.startPoint = r.startPoint
+	d.hadTornCopy = readTornCopy(cfg.Dir) != nil
 	for _, m := range r.newMembers {
 		d.Survivors = append(d.Survivors, m.Node)
 	}

@@ -58,6 +58,8 @@ type logDraft struct {
 	noSync bool
 	// firstMembers becomes entry 1 of a new cluster's log. If it is nil, the log is empty.
 	firstMembers *raft.Configuration
+	// fill, if it is not nil, writes the entries instead.
+	fill func(*LogStore) error
 }
 
 // path returns the temporary name of the new log file.
@@ -90,6 +92,9 @@ func (c *logDraft) writeTo(l *LogStore) error {
 	}
 	if err := l.SetUint64([]byte(keyTerm), c.term); err != nil {
 		return err
+	}
+	if c.fill != nil {
+		return c.fill(l)
 	}
 	if c.firstMembers == nil {
 		return nil

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -37,6 +38,14 @@ func (s *LogStore) Growth() Growth {
 		g.SnapshotSize = m.Size
 	}
 	return g
+}
+
+// SnapshotTime returns when the newest snapshot was taken, or the zero time if there is none.
+func (s *LogStore) SnapshotTime() time.Time {
+	if m := s.growth.snapshot.Load(); m != nil {
+		return takenAt(m)
+	}
+	return time.Time{}
 }
 
 // Appended returns how many bytes the log has taken since it was opened.

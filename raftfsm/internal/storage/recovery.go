@@ -46,6 +46,7 @@ type recovery struct {
 	earlierStarts *startsRecord // what startsFile said before this start; nil until this one is counted
 	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
 	grown         bool          // the log has begun as that of a single process
+	isCopy        bool          // see liveCopy
 	plan          plan
 	startPoint    *raft.SnapshotMeta
 }
@@ -63,7 +64,7 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay,
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay, r.mendCopy,
 		// Inspect the files.
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.noteLogContents, r.readState,
 		r.checkCluster, r.abandonEmptyLog,
@@ -71,6 +72,7 @@ func (r *recovery) run() error {
 		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback, r.replaceEmptySnapshot,
 		// Recover from a lost majority, if an operator has listed the remaining members in peers.json.
 		r.applyPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
+		r.markRunning,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -341,7 +343,13 @@ func (r *recovery) choosePlan() (err error) {
 	if err != nil {
 		return err
 	}
-	if needsRepair := r.plan.reason != ""; needsRepair {
+	switch {
+	case r.isCopy:
+		r.log.Info("chronos: starting from the copy of a running directory", "path", r.cfg.Dir, "index", r.plan.lastIndex)
+		if r.plan.reason != "" {
+			r.plan.reason = reasonCopy
+		}
+	case r.plan.reason != "":
 		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
 			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last,
 			"advice", "unless a crash explains this, check whether the disk is failing")

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -106,6 +107,13 @@ func (s *snapshotStore) listAll() (all []*raft.SnapshotMeta, err error) {
 		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index), cmp.Compare(b.ID, a.ID))
 	})
 	return all, err
+}
+
+// takenAt returns when a snapshot was begun, which its name says. It is 1970 for a snapshot in memory.
+func takenAt(m *raft.SnapshotMeta) time.Time {
+	var term, index, millisecond int64
+	_, _ = fmt.Sscanf(m.ID, "%d-%d-%d", &term, &index, &millisecond)
+	return time.UnixMilli(millisecond)
 }
 
 // listKept returns the newest snapshotsKept snapshots, newest first.

@@ -30,7 +30,7 @@ import (
 //     none.
 //   - It belongs to one log of one node, and is removed before a new raft.db is made.
 //   - If the state or a snapshot has the lost entries, the node continues with these.
-//   - AcceptLostWrites ignores it.
+//   - AcceptLostWrites ignores it, and so does the copy of a running directory (liveCopy).
 type watermark struct {
 	path   string
 	owner  []byte   // log and node; part of the checksum
@@ -41,6 +41,8 @@ type watermark struct {
 const (
 	watermarkName = "raft.last"
 	watermarkSize = 20 // transaction, entry, checksum
+
+	unreachableTxID = math.MaxUint64
 )
 
 // newWatermark returns the watermark of raft.db: a small file that names the newest stored entry, so
@@ -75,8 +77,17 @@ func (w *watermark) detectAndRecordLoss(foundTxID uint64) (lostIndex uint64, err
 		return 0, nil
 	}
 	// Each opening of raft.db raises its transaction ID, which would hide the loss from the next start.
-	const unreachableTxID = math.MaxUint64
 	return appendedIndex, store.WriteDurably(w.path, w.encode(unreachableTxID, appendedIndex))
+}
+
+// lastEntryAtMost returns an entry beyond which raft.db did not reach after a transaction, 0 if that is not known.
+// It is for a watermark that was copied later than raft.db: each append in between has added at least one entry.
+func (w *watermark) lastEntryAtMost(txID uint64) uint64 {
+	laterTxID, index, _ := w.read()
+	if laterTxID <= txID || laterTxID == unreachableTxID {
+		return index
+	}
+	return index - min(laterTxID-txID, index)
 }
 
 // read returns the content of the watermark file: the ID of a Bolt transaction, and the last log entry
