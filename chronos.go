@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +32,8 @@ import (
 // zero value selects. Options cannot be changed after New.
 type Options struct {
 	// Dir is the directory that holds all data. New creates it if it is missing. It belongs to
-	// one process at a time. Required unless InMemory is set. New refuses it on 32-bit systems.
+	// one process at a time. Required unless InMemory is set. Chronos leaves other files there alone, but a
+	// directory of its own, such as "data/chronos", is easier to move and to restore.
 	Dir string
 	// LockTimeout is how long New waits for another process to release Dir. This happens in a
 	// deployment, when the old process drains while the new one starts. Default 1 minute, or
@@ -152,10 +152,6 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Dir != "" && o.InMemory {
 		return o, invalid("Options.InMemory", "and Dir exclude each other; set one")
-	}
-	if o.Dir != "" && store.Narrow {
-		return o, invalid("Options.Dir", "cannot be used on a 32-bit system (%s), where the storage engine, Badger, can damage its files; "+
-			"build for 64 bits, such as arm64 or amd64, or set InMemory", runtime.GOARCH)
 	}
 	if o.Cluster != nil {
 		c, err := o.Cluster.withDefaults(&o)

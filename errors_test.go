@@ -3,8 +3,6 @@ package chronos
 import (
 	"errors"
 	"fmt"
-	"math/bits"
-	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/errs"
@@ -30,16 +28,6 @@ func TestTranslatedErrorSaysItOnce(t *testing.T) {
 		if err.Error() != c.text || !errors.Is(err, c.name) || !errors.Is(err, c.err) {
 			t.Errorf("%v is translated to %q, want %q", c.err, err, c.text)
 		}
-	}
-}
-
-func TestDirNeeds64Bits(t *testing.T) {
-	_, err := Options{Dir: "data"}.withDefaults()
-	if refused := errors.Is(err, ErrInvalid) && strings.Contains(err.Error(), "32-bit"); refused != (bits.UintSize == 32) {
-		t.Errorf("with %d bits: %v", bits.UintSize, err)
-	}
-	if _, err := (Options{InMemory: true}).withDefaults(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
 	"github.com/chronos-go/chronos/store"
 )
@@ -117,7 +118,7 @@ func copyInto(t testing.TB, from, to string) {
 		if d.IsDir() {
 			return os.MkdirAll(filepath.Join(to, rel), 0o700)
 		}
-		if d.Name() == "reserve" {
+		if d.Name() == "reserve" || d.Name() == disk.RunningName { // without the mark, the copy counts as the original
 			return nil
 		}
 		return sparse.CopyFile(path, filepath.Join(to, rel))

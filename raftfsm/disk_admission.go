@@ -265,6 +265,9 @@ func (r *spaceReading) warning() *Warning {
 	case r.cutsFailures():
 		effect += ", and errors are cut short"
 	}
+	if store.Narrow && node == r.node {
+		effect += " (a 32-bit program uses at most 1 GiB of a disk)"
+	}
 	return &Warning{
 		Kind: NoRoom, Nodes: []string{node},
 		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d due and %d delayed or sleeping executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",

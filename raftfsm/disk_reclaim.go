@@ -14,6 +14,7 @@ import (
 
 // The state's files, the snapshots and raft.db keep their size when the state shrinks. A node writes them anew at
 // once if its disk is tight, and otherwise when they have been far too large at two checks in a row.
+// disk_renew.go has what differs for a single node.
 const (
 	bloatCheckEvery = time.Minute
 	// After a failure the pause doubles, because each try may write a copy of the state.
@@ -36,10 +37,18 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 		select {
 		case <-n.space.reclaim:
 		case <-check.C:
-			if !bloat.isDue(n.dir) {
+			isDue := bloat.isDue(n.dir)
+			switch {
+			case n.mayBeCopied() && bloat.bloated:
+				bloat = bloatCheck{} // the next check measures again
+				work = n.shrinkInRounds
+			case isDue:
+				work = n.shrinkFiles
+			case n.hasOldSnapshot():
+				work = n.renewFiles
+			default:
 				continue
 			}
-			work = n.shrinkFiles
 		case <-ctx.Done():
 			return
 		}

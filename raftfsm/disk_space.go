@@ -52,6 +52,8 @@ type diskSpace struct {
 	measuredAt atomic.Int64 // the log's growth at the last measurement
 	admitted   atomic.Int64 // bytes of new work on its way into the state
 	stuck      atomic.Bool  // the last attempt to free space has failed, so waiting does not help
+	// needsReserves says that a job may have RunOnFullDisk. It holds until the node closes.
+	needsReserves atomic.Bool
 
 	measure      chan struct{} // wakes watchSpace
 	reclaim      chan struct{} // wakes reclaimSpace
@@ -61,6 +63,7 @@ type diskSpace struct {
 	shedLoggedAt time.Time
 
 	mu       sync.Mutex // for one measurement at a time
+	fittedAt uint64     // the state's index at the last fitReserves
 	room     int64
 	roomFell time.Time // since when it has been smaller; zero if it is not
 	refusing lasting.Condition
@@ -141,8 +144,9 @@ func (n *Node) measureSpace() time.Duration {
 	d := n.space
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	n.fitReserves()
 	live, known := n.st.LiveBytes()
-	r := &spaceReading{state: space.State{Bytes: live}, node: n.id, ownRoom: n.guard.Spare(), capacity: n.guard.Capacity()}
+	r := &spaceReading{state: space.State{Bytes: live}, node: n.id, ownRoom: n.guard.Spare(), capacity: min(n.guard.Capacity(), space.RoomMax)}
 	r.free, r.total = n.guard.Space()
 	if !space.IsAmple(r.ownRoom, live) {
 		files := n.dir.Measure()

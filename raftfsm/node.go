@@ -142,6 +142,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 		n.noteNewFiles()
 	}
 	n.joining = false // it is a member now
+	n.findJobsForFullDisk()
 	n.isOpen.Store(true)
 	if damage := n.stateError.Load(); damage != nil { // the store reported it while the node opened
 		n.fsm.stop(*damage)
@@ -505,6 +506,7 @@ func (n *Node) ID() string { return n.id }
 // first result. After any other error, the commands without a result were not applied and will not
 // be.
 func (n *Node) Propose(ctx context.Context, cmds []*Command) ([]*Result, error) {
+	n.noteJobsForFullDisk(cmds)
 	return n.proposer.propose(ctx, cmds)
 }
 

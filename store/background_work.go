@@ -63,6 +63,7 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 	if !g.onDisk() || g.isPaused() || g.closed {
 		return nil
 	}
+	_ = s.lengthenLog(g, ownRecordsOnly) // on a full disk, the log's slack takes the record
 	g.currentPause, err = g.fix.Pause(func() error { return writeMeta(g.db, s.format(), nil) })
 	return err
 }
@@ -84,7 +85,7 @@ func (s *Store) pauseWhenIdle(g *generation) error {
 	if g.isPaused() || g.closed || !g.onDisk() {
 		return nil
 	}
-	if time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
+	if time.Since(g.lastWrite) < idleAfter || (!Narrow && hasCompactions(g.db.Levels())) {
 		return nil
 	}
 	// Pausing writes one small record, so Badger's log file must have its disk space.

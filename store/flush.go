@@ -149,10 +149,11 @@ func (f *flushRun) writePlan(p *flushPlan) error {
 		return err
 	}
 	if !p.needsRedo {
-		if err := f.store.prepareWrite(f.gen); err != nil {
+		size := memory.SizeOf(p.toBadger)
+		if err := f.store.prepareWrite(f.gen, size); err != nil {
 			return err
 		}
-		return f.gen.writeLastPart(p, p.toBadger, memory.SizeOf(p.toBadger), format)
+		return f.gen.writeLastPart(p, p.toBadger, size, format)
 	}
 	if f.gen.onDisk() && !p.redoReady { // a retry after ErrDiskFull may have its file already
 		if err := f.writeRedo(p.merged, format); err != nil {

@@ -23,7 +23,7 @@ func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
 	if err := f.checkSpace(); err != nil { // the file may have taken the space that Badger needs
 		return err // without emptying it, or each retry would pass the first check and write it again
 	}
-	if err := s.prepareWrite(g); err != nil {
+	if err := s.prepareWrite(g, ownRecordsOnly); err != nil {
 		return err
 	}
 	return g.redo.Switch(g.db, file, changes.Applied)
@@ -35,7 +35,7 @@ func (f *flushRun) writeParts(p *flushPlan, format *Format) error {
 	for rest := p.toBadger; ; {
 		part, size := firstPart(rest)
 		rest = rest[len(part):]
-		if err := f.beforePart(); err != nil {
+		if err := f.beforePart(size); err != nil {
 			return err
 		}
 		if len(rest) == 0 {
@@ -49,7 +49,7 @@ func (f *flushRun) writeParts(p *flushPlan, format *Format) error {
 
 // beforePart runs before each Badger transaction of a large flush. It lets urgent work go first if nobody
 // waits for the flush, and checks the free space.
-func (f *flushRun) beforePart() error {
+func (f *flushRun) beforePart(size int) error {
 	if f.urgency == flushBackground {
 		f.store.waitForQuiet(f.gen, quietBeforePart, f.quietDeadline)
 	}
@@ -59,7 +59,7 @@ func (f *flushRun) beforePart() error {
 	if err := f.checkSpace(); err != nil {
 		return err
 	}
-	return f.store.prepareWrite(f.gen)
+	return f.store.prepareWrite(f.gen, size)
 }
 
 // checkSpace returns ErrDiskFull if there is too little free space to continue the flush.

@@ -144,7 +144,7 @@ func (s *Store) writeRestored(g *generation, commit func() error) error {
 		return err
 	}
 	return g.writeToBadger(func() error {
-		if err := s.prepareWrite(g); err != nil {
+		if err := s.prepareWrite(g, ownRecordsOnly); err != nil {
 			return err
 		}
 		return commit()
@@ -198,7 +198,7 @@ func (w *batchWriter) flush() error {
 // writeOutsideFlush writes changes in one Badger transaction, and leaves the position in the log as it is. The
 // caller holds g.writing.
 func (s *Store) writeOutsideFlush(g *generation, changes []memory.Change) (err error) {
-	if err := s.prepareWrite(g); err != nil {
+	if err := s.prepareWrite(g, memory.SizeOf(changes)); err != nil {
 		return err
 	}
 	if s.usesValueFiles(s.applied.Load()) {

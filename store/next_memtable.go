@@ -5,10 +5,13 @@ import "time"
 // queuePoll is how often a write looks whether Badger has written a memtable that it waits for.
 const queuePoll = 2 * time.Millisecond
 
-// prepareWrite makes sure that the next Badger transaction needs no new file. If there are no descriptors
-// or inodes for one, it returns an error that matches ErrDiskFull, and may be called again. Nothing else
-// may write to g meanwhile.
-func (s *Store) prepareWrite(g *generation) error {
+// ownRecordsOnly is the size for prepareWrite of a transaction without changes of the state.
+const ownRecordsOnly = 0
+
+// prepareWrite makes sure that the next Badger transaction, whose changes have the given size, needs no new file or
+// block. If there are no descriptors, inodes or blocks, it returns an error that matches ErrDiskFull, and may be called
+// again. Nothing else may write to g meanwhile.
+func (s *Store) prepareWrite(g *generation, size int) error {
 	if !g.onDisk() {
 		return nil
 	}
@@ -17,7 +20,10 @@ func (s *Store) prepareWrite(g *generation) error {
 			return s.guard.Explain(err)
 		}
 	}
-	return s.guard.Explain(g.logSpace.prepareNewLogs())
+	if err := g.logSpace.prepareNewLogs(); err != nil {
+		return s.guard.Explain(err)
+	}
+	return s.lengthenLog(g, size)
 }
 
 // beginNextMemtable replaces Badger's full memtable. It waits for Badger here, where reads continue.

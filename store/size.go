@@ -107,3 +107,35 @@ func (s *Store) FileBytes() (records, copies, buffers int64) {
 	}
 	return records, copies, buffers + max(memtables-memAllocate, 0)
 }
+
+// Footprint has what FileBytes leaves out.
+type Footprint struct {
+	Memtable    int64 // bytes in the log of the current memtable
+	Unallocated int64 // what that log takes in addition when it is whole
+	OnFullDisk  int64 // what a stop writes at most, or a start after a kill
+	Unmerged    bool  // the state has so many tables that a Rewrite is due; see Narrow
+}
+
+// Footprint measures the state's files.
+func (s *Store) Footprint() (f Footprint) {
+	g, err := s.pin()
+	if err != nil {
+		return f
+	}
+	defer g.leave()
+	if !g.onDisk() {
+		return f
+	}
+	m := g.logSpace
+	m.mu.Lock()
+	f.Memtable = m.memtableBytes
+	if m.shortLength > 0 {
+		f.Unallocated = max(memAllocate-m.shortLength, 0)
+	}
+	m.mu.Unlock()
+	records, _, buffers := s.FileBytes()
+	// Memtables become tables, and these may be compacted. Pending commits first pass a redo file and the log.
+	f.OnFullDisk = smallFiles + 2*shortLogStep + records + (f.Memtable+buffers)/2*5 + 4*s.PendingBytes()
+	f.Unmerged = Narrow && g.hasManyTables()
+	return f
+}

@@ -296,6 +296,11 @@ func (s *Store) openState(name string) error {
 		return err
 	}
 	dir := s.layout.GenerationDir(name)
+	if Narrow {
+		if err := checkAddressSpace(dir); err != nil {
+			return err
+		}
+	}
 	if err := statedir.HideOtherLogs(dir); err != nil {
 		return err
 	}
@@ -360,7 +365,7 @@ func (s *Store) SetLogID(id string) error {
 		if err := s.failure(); err != nil { // another write may have failed meanwhile
 			return err
 		}
-		if err := s.prepareWrite(g); err != nil {
+		if err := s.prepareWrite(g, ownRecordsOnly); err != nil {
 			return err
 		}
 		if err := writeMeta(g.db, &Format{Version: formatOf(s.applied.Load()), LogId: id}, nil); err != nil {

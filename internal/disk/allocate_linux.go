@@ -17,9 +17,8 @@ func Allocate(path string, size int64) error {
 	return errors.Join(fallocate(f, unix.FALLOC_FL_KEEP_SIZE, size), f.Close())
 }
 
-// extend makes a file size bytes long and reserves blocks for all of them. It reports whether
-// the file system can do that.
-func extend(f *os.File, size int64) bool { return fallocate(f, 0, size) == nil }
+// Extend makes a file size bytes long and reserves blocks for all of them, if the file system can do that.
+func Extend(f *os.File, size int64) error { return fallocate(f, 0, size) }
 
 // Preallocate is Allocate for an open file. It reports whether the file system could do it and
 // had the blocks.

@@ -71,10 +71,7 @@ func (g *Guard) Spare() int64 {
 		return unlimited
 	}
 	spare := int64(min(free, unlimited)) - g.floorLocked(free, total).bytes
-	if !g.hasReserve {
-		spare -= g.reserve
-	}
-	return spare
+	return spare - max(g.reserve-g.reserved, 0)
 }
 
 // Capacity returns what the volume would have beyond the floor if it were empty, 0 if that is not known. It leaves

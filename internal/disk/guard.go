@@ -1,11 +1,8 @@
 package disk
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -60,15 +57,17 @@ type GuardOptions struct {
 type Guard struct {
 	dir           string
 	path          string
-	reserve       int64
+	reserve       int64 // at its largest
+	grows         bool
 	minFree       int64 // the highest floor; see GuardOptions.Floor
 	hasFixedFloor bool
 	log           *slog.Logger
 	readSpace     func(string) (uint64, uint64, error)
 
-	mu         sync.Mutex
-	hasReserve bool        // the reserve exists
-	full       atomic.Bool // the free space fell below the floor, and has not returned to floor and reserve since
+	mu            sync.Mutex
+	reserved      int64 // the size of the reserve's file; 0 if there is none
+	reserveWanted int64
+	full          atomic.Bool // the free space fell below the floor, and has not returned to floor and reserve since
 
 	floor      floor
 	measuredAt time.Time // when that was measured
@@ -83,8 +82,15 @@ type Guard struct {
 // NewGuard returns a Guard, which refuses writes before the disk of dir is full. dir must exist.
 // The guard keeps a part of the disk in reserve, as a file. It is created now if there is enough
 // free space.
-func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
-	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), readSpace: opts.Free, log: opts.Logger}
+func NewGuard(dir string, opts GuardOptions) (*Guard, error) { return newGuard(dir, opts, false) }
+
+// NewGrowingGuard is NewGuard with a reserve that stays as it is until FitReserve, unless opts sets its size.
+func NewGrowingGuard(dir string, opts GuardOptions) (*Guard, error) {
+	return newGuard(dir, opts, opts.Reserve == 0)
+}
+
+func newGuard(dir string, opts GuardOptions, grows bool) (*Guard, error) {
+	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), readSpace: opts.Free, log: opts.Logger, grows: grows}
 	if g.readSpace == nil {
 		g.readSpace = freeSpace
 	}
@@ -104,7 +110,11 @@ func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
 	share := int64(min(free, unlimited)) + OwnUsage(dir, ".")
 	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare), max(share/reserveShare, leastReserve)))
 	if info, err := os.Stat(g.path); err == nil {
-		g.hasReserve = info.Size() > 0
+		g.reserved = info.Size()
+	}
+	g.reserveWanted = g.reserve
+	if grows {
+		g.reserveWanted = g.reserved
 	}
 	g.ensureReserve(int64(free) - g.floorLocked(free, total).bytes)
 	return g, nil
@@ -183,14 +193,14 @@ func (g *Guard) CheckLast(need int64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	size, _, err := g.readSpace(g.dir)
-	if err == nil && int64(size) < need && g.hasReserve {
+	if err == nil && int64(size) < need && g.reserved > 0 {
 		g.deleteReserve()
 		size, _, err = g.readSpace(g.dir)
 	}
 	if err == nil && int64(size) < need {
 		return g.refusal(int64(size), need)
 	}
-	if err := g.probe(1); err == nil || !g.hasReserve || LacksDescriptors(err) {
+	if err := g.probe(1); err == nil || g.reserved == 0 || LacksDescriptors(err) {
 		return err
 	}
 	g.deleteReserve() // frees an inode
@@ -211,7 +221,7 @@ func (g *Guard) NextCheck() time.Duration {
 	return max(nextCheckMin, time.Duration(spare)*time.Second/fillBytesPerSecond)
 }
 
-// Reserve returns the size of the reserve.
+// Reserve returns the size of the reserve at its largest.
 func (g *Guard) Reserve() int64 { return g.reserve }
 
 // Full reports whether the last Check refused writes. It does not wait for the disk.
@@ -225,50 +235,4 @@ func (g *Guard) Space() (free, total uint64) {
 		return 0, 0
 	}
 	return free, total
-}
-
-// deleteReserve deletes the reserve.
-func (g *Guard) deleteReserve() {
-	if err := os.Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err,
-			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
-		return
-	}
-	g.hasReserve = false
-}
-
-// ensureReserve creates the reserve, a file that occupies space which can be freed when the disk is
-// full. It does nothing if the file exists, none is wanted, or it does not fit above the floor.
-func (g *Guard) ensureReserve(aboveFloor int64) {
-	if g.hasReserve || g.reserve == 0 || aboveFloor < g.reserve {
-		return
-	}
-	err := createReserve(g.path, g.reserve)
-	if err != nil {
-		_ = os.Remove(g.path)
-	}
-	g.hasReserve = err == nil
-	g.reserveLog.Retried(g.log, slog.LevelWarn, err, "chronos: cannot create the disk reserve; retrying", "path", g.path)
-}
-
-// createReserve creates a file that occupies size bytes. Its content cannot be compressed, so it
-// occupies them on every file system.
-func createReserve(path string, size int64) (err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	if extend(f, size) {
-		return nil // the file system has allocated the blocks, so there is no need to write
-	}
-	random := rand.NewChaCha8([32]byte{})
-	chunk := make([]byte, 1<<16)
-	for left := size; left > 0; left -= int64(len(chunk)) {
-		_, _ = random.Read(chunk)
-		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {
-			return err
-		}
-	}
-	return f.Sync()
 }

@@ -73,7 +73,7 @@ func TestGuard(t *testing.T) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
-	if again := guardOn(t, dir, d); !again.hasReserve {
+	if again := guardOn(t, dir, d); again.reserved != 1<<20 {
 		t.Error("the reserve of an earlier run is not recognized")
 	}
 }
@@ -168,6 +168,31 @@ func TestFloorFollowsTheDirectory(t *testing.T) {
 		}
 		if spare := (g.Spare() + 1<<19) >> 20; spare != wantSpare || (g.Check() != nil) != (wantSpare < 0) {
 			t.Errorf("with %d MiB free, %d are spare; %v", freeMiB, spare, g.Check())
+		}
+	}
+}
+
+func TestGrowingReserve(t *testing.T) {
+	dir := t.TempDir()
+	d := newVolume(1 << 30)
+	g, err := NewGrowingGuard(dir, GuardOptions{Free: d.space})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, step := range []struct{ free, need, size int64 }{
+		{1 << 30, 2<<20 - 1, 2 << 20},
+		{1 << 30, 2<<20 - reserveStep, 2 << 20},
+		{1 << 30, 1 << 20, 1 << 20},
+		{0, 3 << 20, 0},
+		{1 << 30, 3 << 20, 3 << 20},
+		{1 << 30, 1 << 40, defaultReserve},
+	} {
+		d.free.Store(step.free)
+		_ = g.Check()
+		g.FitReserve(step.need)
+		content, _ := os.ReadFile(filepath.Join(dir, ReserveName))
+		if int64(len(content)) != step.size || (step.free > 0 && g.Spare() != step.free-largeFloor-defaultReserve+step.size) {
+			t.Errorf("step %d: %d bytes, and %d spare", i, len(content), g.Spare())
 		}
 	}
 }

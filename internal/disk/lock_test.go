@@ -60,3 +60,23 @@ func TestLockDir(t *testing.T) {
 	lock.Unlock()
 	lock.Unlock()
 }
+
+// The limit includes the time that a busy machine takes between two tries.
+func TestWaitEndsByTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		held, err := LockDir(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer held.Unlock()
+		if err := held.f.Truncate(0); err != nil { // so that it looks like another process
+			t.Fatal(err)
+		}
+		began := time.Now()
+		_, err = lockWithin(nil, held.Path(), dir, time.Minute, func(string) { time.Sleep(48 * time.Second) })
+		if took := time.Since(began); !errors.Is(err, ErrLocked) || took != time.Minute {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}

@@ -254,7 +254,8 @@ func copySparse(from, to, wanted string) error {
 		if d.IsDir() {
 			return os.MkdirAll(target, 0o700)
 		}
-		if d.Name() == "reserve" && wanted != "reserve" {
+		// Without the mark of a running process, or with a damaged one, the copy counts as the original.
+		if (d.Name() == "reserve" || d.Name() == "chronos.running") && wanted != d.Name() {
 			return nil
 		}
 		return copyFile(path, target)

@@ -230,8 +230,10 @@ func TestRestore(t *testing.T) {
 // wantClean checks that Restore left nothing beside the state.
 func wantClean(r *rig.Node) {
 	r.T.Helper()
-	if _, err := os.Stat(filepath.Join(r.Opts.Dir, "restore")); !errors.Is(err, os.ErrNotExist) {
-		r.T.Errorf("Restore left its working directory: %v", err)
+	for _, name := range []string{"chronos.restore", "restore"} { // the second is that of older releases
+		if _, err := os.Stat(filepath.Join(r.Opts.Dir, name)); !errors.Is(err, os.ErrNotExist) {
+			r.T.Errorf("Restore left its working directory %s: %v", name, err)
+		}
 	}
 }
 

@@ -13,7 +13,10 @@ type Files struct {
 	Older   int64 // snapshots, and damaged states that have been rebuilt
 	Copies  int64 // snapshots, states and logs that are being written or removed
 
-	Emptied bool // EmptyNewest or DropLog has left no usable snapshot
+	Memtable int64 // what is written of the one memtable log for which the room leaves space
+
+	Unmerged bool // the state has many tables, and only RewriteState merges them
+	Emptied  bool // EmptyNewest or DropLog has left no usable snapshot
 }
 
 // A Step frees space.
@@ -36,6 +39,14 @@ const (
 
 // Room returns what the files may take together.
 func (f Files) Room() int64 { return f.Spare + f.kept() + f.Buffers + f.Copies }
+
+// Within returns f without the spare bytes beyond a room.
+func (f Files) Within(room int64) Files {
+	if f.Room() > room {
+		f.Spare -= f.Room() - room
+	}
+	return f
+}
 
 func (f Files) kept() int64 { return f.State + f.Log + f.Newest + f.Older }
 
@@ -84,6 +95,8 @@ func (f Files) Next() Step {
 	// The last snapshot stays until the disk is nearly full, or until a copy would soon not fit even without it.
 	isUrgent := min(f.Spare, withoutNewest-f.Loan) < f.Room()/8
 	switch {
+	case f.Unmerged && stateFits:
+		return RewriteState
 	case !f.IsTight() && !f.Emptied, f.Room()+f.Loan <= 0: // in the second case, other programs have filled the disk
 		return Rest
 	case f.Older > negligible:
@@ -104,6 +117,16 @@ func (f Files) Next() Step {
 
 // IsMostlyGarbage reports whether RewriteState would halve the files of the state.
 func (f Files) IsMostlyGarbage() bool { return f.State > 2*f.Live+negligible }
+
+// littleWaste is what the state's files and the log may each waste, even for the smallest state.
+const littleWaste = 256 << 10
+
+// HasOutgrownState is IsMostlyGarbage for a small state, which takes months to fill a memtable.
+func (f Files) HasOutgrownState() bool { return f.State+f.Memtable > 2*f.Live+littleWaste }
+
+// HasOutgrownLog reports whether the file of the log is far larger than its entries need, which have so many bytes.
+// Bolt fills half of each page, and the log doubles before the next snapshot shortens it.
+func (f Files) HasOutgrownLog(entries int64) bool { return f.Log > 6*entries+littleWaste }
 
 const bloatMin = 32 << 20
 

@@ -10,6 +10,8 @@
 // refused. Then the results of the backlog are kept small. Schedules go on until the disk is full.
 package space
 
+import "math/bits"
+
 // State is the size of the live records, which is the same on all members.
 type State struct {
 	Bytes   int64
@@ -88,5 +90,8 @@ func (s State) Takes(bytes, room int64) bool {
 // TakesFromHandler is Takes for the items and jobs that a handler adds to finish accepted work.
 func (s State) TakesFromHandler(bytes, room int64) bool { return s.Kept()+bytes <= s.Limit(room)/3*4 }
 
+// RoomMax is the largest room. The tables and the log are mapped into memory, so on a 32-bit system it is 1 GiB.
+const RoomMax int64 = 1 << (bits.UintSize - 2)
+
 // IsAmple reports whether a disk has so many spare bytes that nothing is restricted, whatever the files take.
-func IsAmple(spare, live int64) bool { return spare > max(32*live, 2<<30) }
+func IsAmple(spare, live int64) bool { return min(spare, RoomMax) > max(32*live, 2<<30) }

@@ -160,6 +160,9 @@ func (r *recovery) prepareLog() error {
 	if err != nil {
 		return err
 	}
+	if r.guard.Grows() && !r.guard.Full() {
+		reserve.resize(0) // until FitReserves
+	}
 	reserve.fill()
 	logs.reserve = reserve
 	logs.diskFull = r.guard.Full

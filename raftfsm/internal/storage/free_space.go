@@ -22,7 +22,7 @@ func (d *Directory) Measure() space.Files {
 	if f.Live, known = d.State.LiveBytes(); !known {
 		f.Live = f.State
 	}
-	f.Log = max(disk.Usage(d.Log.path)-d.Guard.Reserve(), 0)
+	f.Log = max(disk.Usage(d.Log.path)-d.Log.reserve.bytes(), 0)
 	f.Copies += disk.Usage((&logDraft{dir: d.path}).path())
 	f.Buffers += disk.UsageBelow(filepath.Join(d.path, disk.ScratchDir))
 	d.snapshots().measure(&f)
@@ -32,7 +32,32 @@ func (d *Directory) Measure() space.Files {
 	pending := d.State.PendingBytes() // a flush may take their space at any moment
 	f.Spare = min(f.Spare, d.Guard.Spare()) - pending
 	f.Buffers += pending
-	return f
+	footprint := d.State.Footprint()
+	f.Memtable = footprint.Memtable
+	f.Unmerged = footprint.Unmerged
+	if d.Guard.Reserve() > 0 { // the room does not depend on how far the reserves have grown
+		f.Spare -= d.Guard.Reserve() - d.Log.reserve.bytes() + footprint.Unallocated
+	}
+	return f.Within(space.RoomMax)
+}
+
+// FitReserves sets as much space aside for a full disk as the state needs: to record the attempts that run, to
+// stop, and to start again. With whole, it sets aside as much as for a large state.
+func (d *Directory) FitReserves(whole bool) {
+	if !d.Guard.Grows() || d.Log.reserve == nil || d.State.Displaced() != nil {
+		return
+	}
+	const logStep = 1 << 20
+	forState := d.Guard.Reserve()
+	forLog := d.Guard.Reserve()
+	if live, known := d.State.LiveBytes(); known && !whole && 4*live < d.Guard.Reserve() {
+		forState = d.State.Footprint().OnFullDisk
+		forLog = leastLogReserve + 4*live/logStep*logStep
+	}
+	d.Guard.FitReserve(forState)
+	if !d.Guard.Full() && d.Log.reserve.resize(forLog) {
+		d.Log.reserve.fill()
+	}
 }
 
 func (d *Directory) snapshots() *snapshotStore { return d.Snapshots.(*snapshotStore) }

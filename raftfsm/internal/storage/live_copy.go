@@ -116,7 +116,7 @@ func (c *liveCopy) readSnapshots() error {
 }
 
 func (c *liveCopy) readState() (err error) {
-	state, err := store.Open(store.Options{Dir: c.r.cfg.Dir, Logger: c.r.log, Guard: c.r.guard, NoCompaction: true, Copied: true})
+	state, err := store.Open(store.Options{Dir: c.r.cfg.Dir, Logger: c.r.log, Guard: c.r.guard, Copied: true})
 	if errors.Is(err, store.ErrCorrupt) {
 		c.torn = append(c.torn, disk.StateDir)
 		return nil

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -31,14 +30,12 @@ const (
 // openBolt opens or creates a Bolt file. An existing one must have passed checkBoltFile.
 func openBolt(path string, noSync bool) (*raftboltdb.BoltStore, error) {
 	o := &bbolt.Options{
-		Timeout:        2 * time.Second, // without it, Bolt waits for a locked file indefinitely
-		NoFreelistSync: true,
-		FreelistType:   bbolt.FreelistMapType,
-		NoSync:         noSync,
-		NoStatistics:   true,
-	}
-	if runtime.GOOS != "windows" { // on Windows, Bolt would grow the file to the size of the mapping
-		o.InitialMmapSize = 16 << 20
+		Timeout:         2 * time.Second, // without it, Bolt waits for a locked file indefinitely
+		NoFreelistSync:  true,
+		FreelistType:    bbolt.FreelistMapType,
+		NoSync:          noSync,
+		NoStatistics:    true,
+		InitialMmapSize: 256 << 10, // Bolt grows the file to the size of its mapping
 	}
 	var b *raftboltdb.BoltStore
 	err := PanicsAsErrors(func() (err error) {

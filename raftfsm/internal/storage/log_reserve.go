@@ -10,9 +10,10 @@ import (
 // logReserve keeps disk blocks allocated after the used part of raft.db, where no other program
 // can take them. On a full disk they take the log entries of jobs with RunOnFullDisk.
 type logReserve struct {
-	size int64 // bytes to keep
+	largest int64
 
 	mu          sync.Mutex
+	size        int64    // bytes to keep
 	file        *os.File // raft.db
 	allocatedTo int64    // blocks are allocated up to here
 	written     int64    // bytes appended since fill
@@ -25,10 +26,32 @@ func openLogReserve(path string, size int64) (*logReserve, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &logReserve{size: size, file: f}, nil
+	return &logReserve{largest: size, size: size, file: f}, nil
 }
 
 func (r *logReserve) close() { _ = r.file.Close() }
+
+// leastLogReserve has room for the largest entry, and for the results of a small state's attempts.
+const leastLogReserve = 3 << 20
+
+// resize sets how many bytes the next fill keeps, within the reserve's bounds. It reports whether that has changed.
+func (r *logReserve) resize(bytes int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := r.size
+	r.size = min(max(bytes, leastLogReserve), r.largest)
+	return r.size != last
+}
+
+// bytes returns the size of the reserve, which may be nil.
+func (r *logReserve) bytes() int64 {
+	if r == nil {
+		return 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.size
+}
 
 // reopen moves a closed reserve to the file at path, and sets the space aside there.
 func (r *logReserve) reopen(path string) error {

@@ -431,12 +431,16 @@ func (s *LogStore) RaftPauses() (resume func()) {
 	return func() { s.raftRuns.Store(true) }
 }
 
-// ReservedBytes returns the size of the log's reserve: disk space that is set aside so that the log
+// ReservedBytes is for a full disk. It returns the size of the log's reserve: disk space that is set aside so that the log
 // can grow on a full disk. left is the unused part of total. Both are 0 without a reserve. If the
 // file system cannot set space aside, left is estimated from diskFree, the free bytes of the disk.
 func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 	if s.reserve == nil {
 		return 0, 0
 	}
-	return s.reserve.bytesLeft(diskFree), s.reserve.size
+	// A disk counts as full while it has some space left, of which a small reserve takes what it lacks.
+	if int64(diskFree) > s.reserve.largest && s.reserve.resize(s.reserve.largest) {
+		s.reserve.fill()
+	}
+	return s.reserve.bytesLeft(diskFree), s.reserve.bytes()
 }

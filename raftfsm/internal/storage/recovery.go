@@ -105,7 +105,11 @@ const smallFiles = 1 << 20
 // files need a repair, or the store has no room to open.
 func (r *recovery) openDiskGuard() (err error) {
 	r.cfg.Guard.Logger = cmp.Or(r.cfg.Guard.Logger, r.log)
-	if r.guard, err = store.NewGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
+	newGuard := disk.NewGrowingGuard
+	if r.cfg.Cluster != nil { // a member with a full disk still gets all entries of its leader
+		newGuard = disk.NewGuard
+	}
+	if r.guard, err = newGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
 		return err
 	}
 	r.freeSpace()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,12 @@ import (
 
 const (
 	tableSize = 4 << 20
+	// BufferPerByte is the most that Badger's builder takes of its buffer for a byte of records, with their framing. A record
+	// of just over one block takes three, and the small record before it takes the fourth.
+	BufferPerByte = 4
+	recordFraming = 32
+	// narrowTableSize is how many bytes of records fit into the builder's first buffer, beside its first and last block.
+	narrowTableSize = 2*tableSize/BufferPerByte - 64<<10
 	// firstVersion is Badger's version of all written records. It continues after the highest one in its tables.
 	firstVersion = 1
 	// manifestHead has Badger's magic number, no number of the program, and version 8 of Badger's format.
@@ -33,6 +40,7 @@ const (
 type TableWriter struct {
 	options badger.Options
 	builder *table.Builder // nil between two tables
+	size    int            // of the builder's records
 	tables  []*pb.ManifestChange
 
 	key, file []byte // buffers
@@ -43,6 +51,13 @@ func NewTableWriter(o badger.Options) *TableWriter { return &TableWriter{options
 
 // Add adds a record, whose key must be above all before. It keeps neither slice.
 func (w *TableWriter) Add(key, value []byte) error {
+	size := len(key) + len(value) + recordFraming
+	if bits.UintSize < 64 && w.size+size > narrowTableSize { // see store.Narrow
+		if err := w.endTable(); err != nil {
+			return err
+		}
+	}
+	w.size += size
 	if w.builder == nil {
 		w.builder = table.NewTableBuilder(table.Options{
 			TableSize: tableSize, BlockSize: w.options.BlockSize, BloomFalsePositive: w.options.BloomFalsePositive,
@@ -89,6 +104,7 @@ func (w *TableWriter) Close() {
 	if w.builder != nil {
 		w.builder.Close()
 		w.builder = nil
+		w.size = 0
 	}
 }
 

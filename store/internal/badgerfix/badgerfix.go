@@ -14,6 +14,8 @@
 //     only the test notices.
 //   - A pool keeps eight buffers for new tables, however large they have grown. [Control.RemoveAllocPool] removes
 //     it (TestBuffersOfTablesAreFreed in store).
+//   - The size of a memtable also limits a transaction, so it cannot be small. [Control.Log] lets a small state have a
+//     short file (TestShortLog in store), and [Control.LimitMemtables] bounds a table (TestLimitMemtables).
 //   - Two tickers have no option that turns them off, and take most of the time of a simulated year.
 //     [Control.RemoveAllocPool] and [Control.StopSizeUpdates] end them (TestRest, TestRestOnDisk in store).
 package badgerfix

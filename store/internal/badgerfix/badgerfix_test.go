@@ -132,3 +132,25 @@ func TestChangedBadgerIsLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitMemtables(t *testing.T) {
+	db := openSmall(t, 0)
+	defer db.Close()
+	fix := Of(db, slog.New(slog.DiscardHandler))
+	const limit = 10 << 10
+	if !fix.LimitMemtables(limit) {
+		t.Fatal("no limit")
+	}
+	for range 2 {
+		for !fix.Full() {
+			if err := db.Update(func(tx *badger.Txn) error { return tx.Set([]byte("key"), make([]byte, 500)) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		full, used := fix.Log()
+		err := fix.Next()
+		if next, _ := fix.Log(); err != nil || next == full || used < limit/2 || used > limit+600 {
+			t.Fatalf("after %d bytes, %s follows %s: %v", used, next.Name(), full.Name(), err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package badgerfix
 
 import (
+	"os"
 	"reflect"
 	"sync"
 
@@ -37,6 +38,27 @@ func (c *Control) Full() bool {
 	return max(c.list().MemSize(), logSize) >= c.size
 }
 
+// Log returns the file of the current memtable, and how many of its bytes are written. The file is nil if it cannot be
+// found, or if Badger may begin another without Next.
+func (c *Control) Log() (file *os.File, used int64) {
+	file, found := fieldAs[*os.File](c.current, "wal", "MmapFile", "Fd")
+	if !found || !c.keepsFull {
+		return nil, 0
+	}
+	return file, int64(field(c.current, "wal", "writeAt").Uint())
+}
+
+// LimitMemtables lets each memtable count as full at a size below Badger's own, and reports whether it could.
+func (c *Control) LimitMemtables(size int64) bool {
+	if !c.keepsFull || !c.sizeOfCurrent().CanInt() {
+		return false
+	}
+	c.size = size
+	return true
+}
+
+func (c *Control) sizeOfCurrent() reflect.Value { return field(c.current, "opt", "MemTableSize") }
+
 // QueueFull reports whether Next would wait until Badger has written an earlier memtable.
 func (c *Control) QueueFull() bool { return c.keepsFull && c.queue.Len() == c.queue.Cap() }
 
@@ -49,6 +71,9 @@ var unusedKey = []byte("meta/unused")
 func (c *Control) Next() error {
 	changing.Lock()
 	defer changing.Unlock()
+	if size := c.sizeOfCurrent(); size.CanInt() && size.Int() > c.size { // see LimitMemtables
+		size.SetInt(c.size)
+	}
 	full := reflect.ValueOf(c.current.Interface())
 	list := c.list()
 	list.IncrRef() // or Badger would drop it when it has become a table
