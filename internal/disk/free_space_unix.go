@@ -5,18 +5,30 @@ package disk
 import (
 	"io/fs"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // freeSpace returns how many bytes an ordinary user may still write, and the size of the volume.
 func freeSpace(dir string) (free, total uint64, err error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
+	b, err := countBlocks(dir)
+	if err != nil {
 		return 0, 0, err
 	}
-	block := blockSize(&st)
-	return uint64(st.Bavail) * block, uint64(st.Blocks) * block, nil
+	return b.freeBytes(), b.total * b.size, nil
+}
+
+// blocks is the space of a volume.
+type blocks struct {
+	size      uint64 // of one block, in bytes
+	available int64  // negative on the BSDs while root uses its reserve
+	total     uint64
+}
+
+// freeBytes returns how many bytes an ordinary user may still write.
+func (b blocks) freeBytes() uint64 {
+	if b.available < 0 && uint64(b.available) > b.total { // a volume without a limit can have 2^63 blocks or more
+		return 0
+	}
+	return uint64(b.available) * b.size
 }
 
 // occupied returns the bytes of a file's blocks. A sparse file has fewer than its length, a preallocated one more.
