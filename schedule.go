@@ -169,10 +169,13 @@ func (s *Schedule) UnmarshalText(text []byte) error {
 // Schedule needs the name, because time.Local differs between machines. Use LocalZone for
 // schedules that come from cron or from another scheduler that runs on local time.
 //
-// It looks at TZ, /etc/localtime and /etc/timezone. If none of them exists, the zone is UTC, as
-// in Go. A name from those files counts only if its zone agrees with time.Local. LocalZone fails if it
-// finds no such name, as on Windows, or in a container with the /etc/localtime of its host. In that
-// case set TZ, or name the zone yourself.
+// The result is the zone that TZ names, and without TZ a zone whose clock agrees with time.Local. That
+// also works on Windows, and in a container that has only the /etc/localtime of its host. There, the
+// name can be that of another city with the same times. LocalZone fails if TZ is neither a known zone
+// nor a path, or if no known zone agrees.
+//
+// A stored schedule keeps the name, whichever machine runs it. In a cluster, name the zone yourself,
+// so that all nodes declare the same schedule.
 func LocalZone() (*time.Location, error) {
 	zone, err := civil.LocalZone()
 	if err != nil {

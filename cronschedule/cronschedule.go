@@ -86,7 +86,7 @@ func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
 }
 
 // namedZone returns zone under its IANA name if it has one, and UTC for nil. Due times stay in this
-// process, so time.Local also works without a name, as on Windows.
+// process, so time.Local also works without a name.
 func namedZone(zone *time.Location) (*time.Location, error) {
 	if zone == nil {
 		return time.UTC, nil

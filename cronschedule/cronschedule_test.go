@@ -63,7 +63,7 @@ func TestParseLocal(t *testing.T) {
 	}
 }
 
-// On Windows, and in a container with the /etc/localtime of its host, time.Local has no known name.
+// time.Local has no name if no IANA zone agrees with the machine's clock.
 func TestParseLocalWithoutName(t *testing.T) {
 	t.Setenv("TZ", "") // restores it at the end
 	if err := os.Unsetenv("TZ"); err != nil {

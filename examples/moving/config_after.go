@@ -13,7 +13,7 @@ import (
 // configAfter declares a backup job for each entry of schedules, which maps names from a user's
 // configuration to cron expressions. Call it at the start and after each reload.
 func configAfter(ctx context.Context, s *chronos.Scheduler, schedules map[string]string) error {
-	zone, err := chronos.LocalZone() // needs TZ on Windows, and where /etc/localtime is a copy
+	zone, err := chronos.LocalZone()
 	if err != nil {
 		return err
 	}

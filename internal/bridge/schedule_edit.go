@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // EditedSchedule returns the schedule that a text means for a group whose schedule is old: a text that names no zone
@@ -17,7 +17,7 @@ func EditedSchedule(old, text string) (schedule.Builder, error) {
 	if text == old || len(zones) == 0 {
 		return edited, nil
 	}
-	zone, err := time.LoadLocation(slices.Max(zones)) // UTC is "", so this is another zone if there is one
+	zone, err := civil.LoadLocation(slices.Max(zones)) // UTC is "", so this is another zone if there is one
 	if err != nil {
 		if strings.Count(text, "TZ=") == len(edited.Specs()) { // the edit repairs the zone
 			return edited, nil

@@ -33,16 +33,25 @@ func TestLocalZone(t *testing.T) {
 		{"a link on macOS", unset, "/var/db/timezone/zoneinfo/Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
 		{"two links", unset, "/etc/static/localtime /etc/zoneinfo/posix/Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
 		{"a copy with /etc/timezone", unset, "", "Europe/Berlin\n", "Europe/Berlin", "", "Europe/Berlin"},
-		{"a copy that /etc/timezone contradicts", unset, "", "Etc/UTC\n", shanghai, "", "/etc/timezone names the time zone Etc/UTC, but"},
-		{"a copy with other daylight saving", unset, "", "Africa/Lagos\n", "Europe/Berlin", "", "clock is in another one"},
+		{"a copy that /etc/timezone contradicts", unset, "", "Etc/UTC\n", shanghai, "", shanghai},
+		{"a copy with other daylight saving", unset, "", "Africa/Lagos\n", "Europe/Berlin", "", "Europe/Berlin"},
 		{"a wrong link with /etc/timezone", unset, database + "Asia/Tokyo", shanghai, shanghai, "", shanghai},
-		{"a file mounted over the target of the link", unset, database + "Etc/UTC", "", shanghai, "mounted", "clock is in another one"},
-		{"a copy", unset, "", "", shanghai, "", "is unknown"},
+		{"a file mounted over the target of the link", unset, database + "Etc/UTC", "", shanghai, "mounted", shanghai},
+		{"a file mounted over another city", unset, database + "Asia/Tokyo", "Asia/Tokyo", shanghai, "mounted", shanghai},
+		{"a file mounted over the zone that TZ names", "Etc/UTC", database + "Etc/UTC", "", shanghai, "mounted", shanghai},
+		{"a copy", unset, "", "", shanghai, "", shanghai},
+		{"a copy among zones with the same rules today", unset, "", "", "Europe/Rome", "", "Europe/Rome"},
+		{"a copy of UTC", unset, "", "", "UTC", "", "UTC"},
+		{"a damaged copy", unset, "", "", "UTC", "damaged", "cannot read"},
+		{"no data, and a copy", unset, "", "Etc/UTC", "Europe/Berlin", "no data", "Europe/Berlin"},
+		{"no data, and a copy with its name", unset, "", "Europe/Oslo", "Europe/Oslo", "no data", "Europe/Oslo"},
+		{"no data, and TZ names the zone of the copy", shanghai, "", "", shanghai, "no data", shanghai},
+		{"no data, and TZ names another zone", "Europe/Rome", "", "", "Europe/Berlin", "no data", "data is missing"},
 		{"a zone that the program has assigned", unset, database + "Etc/UTC", "", shanghai, "assigned", shanghai},
 		{"no data", "Europe/Berlin", "", "", "", "no data", `data is missing; import _ "time/tzdata"`},
 		{"no data for a link", unset, database + "Asia/Tokyo", "", "", "no data", `data is missing; import _ "time/tzdata"`},
 		{"no data, and UTC", unset, database + "Etc/UTC", "", "", "no data", "UTC"},
-		{"Windows", unset, "", "", "", "Windows", "is unknown"},
+		{"Windows", unset, "", "", "", "Windows", "UTC"},
 		{"nothing", unset, "", "", "", "", "UTC"},
 	} {
 		local, err := time.LoadLocation(c.local)
@@ -63,8 +72,13 @@ func TestLocalZone(t *testing.T) {
 				return links[name], nil
 			},
 			read: func(name string) ([]byte, error) {
-				if name == timezoneFile && c.file != "" || name == localtimeFile && c.local != "" {
+				switch {
+				case name == timezoneFile && c.file != "":
 					return []byte(c.file), nil
+				case name == localtimeFile && c.oddities == "damaged":
+					return []byte("TZif"), nil
+				case name == localtimeFile && c.local != "":
+					return zoneFiles(t)[c.local], nil
 				}
 				return nil, fs.ErrNotExist
 			},
@@ -72,8 +86,8 @@ func TestLocalZone(t *testing.T) {
 				switch {
 				case c.oddities == "no data":
 					return nil, errors.New("unknown time zone")
-				case c.oddities == "mounted" && name == "Etc/UTC":
-					return local, nil
+				case c.oddities == "mounted" && database+name == c.links:
+					return time.LoadLocationFromTZData(name, zoneFiles(t)[c.local])
 				}
 				return time.LoadLocation(name)
 			},

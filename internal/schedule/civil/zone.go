@@ -139,7 +139,7 @@ func LoadZone(name string) (*time.Location, *Problem) {
 	case !zoneName(name):
 		return nil, &Problem{fmt.Sprintf("%.64q is not an IANA name", name), "write it as Europe/Berlin or Etc/GMT-2"}
 	}
-	zone, err := time.LoadLocation(name)
+	zone, err := LoadLocation(name)
 	if err != nil {
 		if problem := Misspelled(name); problem != nil {
 			return nil, problem
