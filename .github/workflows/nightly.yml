@@ -20,7 +20,7 @@ jobs:
       matrix:
         sections: # all those of .ci/nightly
           - lint verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
-          - wine
+          - wine systems
           - oldest-go tests
           - long race
           - crash powercut disks stops memory soak
