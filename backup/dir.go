@@ -56,10 +56,10 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
-		err = os.Rename(f.Name(), path)
+		err = disk.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+		return errors.Join(err, disk.Remove(f.Name()))
 	}
 	return disk.SyncDir(string(d))
 }
@@ -72,7 +72,7 @@ func (d dir) removeAbandoned() {
 			continue
 		}
 		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
-			_ = os.Remove(filepath.Join(string(d), e.Name()))
+			_ = disk.Remove(filepath.Join(string(d), e.Name()))
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (d dir) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

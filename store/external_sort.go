@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
@@ -111,7 +112,7 @@ func (e *externalSort) close() error {
 	if e.file == nil {
 		return nil
 	}
-	return errors.Join(e.file.Close(), os.Remove(e.file.Name()))
+	return errors.Join(e.file.Close(), disk.Remove(e.file.Name()))
 }
 
 // runQueue has runs in descending order of their next entries.

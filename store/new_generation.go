@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"os"
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
@@ -124,7 +123,7 @@ func (d *generationDraft) discard() error {
 	if d.s.filesGone.Load() != nil {
 		return nil
 	}
-	return os.RemoveAll(d.dir)
+	return disk.RemoveAll(d.dir)
 }
 
 // completeGeneration writes the store's own records to a new generation, meta/format and meta/applied.

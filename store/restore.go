@@ -3,10 +3,11 @@ package store
 import (
 	"errors"
 	"io"
-	"os"
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // Restore replaces the state with that of a snapshot. It writes the snapshot to a new generation,
@@ -185,7 +186,7 @@ func (s *Store) removeWhenPossible(g *generation) {
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
 	if g.onDisk() && s.filesGone.Load() == nil {
-		err = errors.Join(err, os.RemoveAll(g.dir))
+		err = errors.Join(err, disk.RemoveAll(g.dir))
 	}
 	if err != nil {
 		s.log.Warn("chronos: cannot remove replaced state; the next start removes it", "path", g.dir, "error", err)

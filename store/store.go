@@ -324,6 +324,9 @@ func (s *Store) openState(name string) error {
 	if err := disk.RemoveDurably(s.layout.CleanFile()); err != nil { // so that the next start notices a crash
 		return err
 	}
+	if err := badgerfile.RemoveUnused(dir); err != nil {
+		return damage.Classify(err)
+	}
 	if s.gen, err = s.startGeneration(name, dir, options); err != nil {
 		return err
 	}

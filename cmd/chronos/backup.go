@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // backupCommand writes a backup to a file.
@@ -104,10 +106,10 @@ func replaceFile(path string, content io.Reader) (size int64, err error) {
 	}
 	size, err = io.Copy(f, content)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+		err = disk.Rename(f.Name(), path)
 	}
 	if err != nil {
-		_ = os.Remove(f.Name())
+		_ = disk.Remove(f.Name())
 	}
 	return size, err
 }

@@ -26,11 +26,11 @@ func newCopyDir() (dir string, remove func(), err error) {
 	}
 	lock, err := disk.LockDir(parent)
 	if err != nil {
-		return "", nil, errors.Join(err, os.RemoveAll(parent))
+		return "", nil, errors.Join(err, disk.RemoveAll(parent))
 	}
 	remove = func() {
 		lock.Unlock() // Windows does not remove an open file
-		_ = os.RemoveAll(parent)
+		_ = disk.RemoveAll(parent)
 	}
 	dir = filepath.Join(parent, copyName)
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -58,7 +58,7 @@ func removeAbandonedCopies(inUse string) {
 		}
 		if release, err := disk.HoldDir(parent); err == nil { // the lock is free, so its command has ended
 			release()
-			_ = os.RemoveAll(parent) // if this fails, the next command tries again
+			_ = disk.RemoveAll(parent) // if this fails, the next command tries again
 		}
 	}
 }

@@ -33,7 +33,7 @@ func useData(dir string) error {
 	if err := os.MkdirAll(filepath.Join(dir, "state"), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, "state", "data"), nil, 0o600)
+	return os.WriteFile(filepath.Join(dir, "state", "CURRENT"), nil, 0o600)
 }
 
 // A directory, or a single file in it, that belongs to another user is named, with the
@@ -70,8 +70,11 @@ func TestExplainAccess(t *testing.T) {
 	for _, c := range []struct{ name, dir, want string }{
 		{"all of it", made("all", func(string) error { return nil }), "chown -R 61234"},
 		{"one file", made("file", func(dir string) error {
-			return errors.Join(give(dir), os.Chown(filepath.Join(dir, "state", "data"), 0, 0))
+			return errors.Join(give(dir), os.Chown(filepath.Join(dir, "state", "CURRENT"), 0, 0))
 		}), "chown -R 61234"},
+		{"lost+found beside it", made("beside", func(dir string) error {
+			return errors.Join(give(dir), os.Mkdir(filepath.Join(dir, "lost+found"), 0o700), os.Chown(filepath.Join(dir, "state", "CURRENT"), 0, 0))
+		}), `CURRENT" belongs`},
 		{"its parent", filepath.Join(root, "missing"), "chown 61234"},
 		{"nothing", made("own", give), "<nil>"},
 	} {

@@ -50,7 +50,7 @@ func WriteDurably(path string, content []byte) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(temp, path); err != nil {
+	if err := Rename(temp, path); err != nil {
 		return err
 	}
 	return SyncDir(filepath.Dir(path))
@@ -58,7 +58,7 @@ func WriteDurably(path string, content []byte) error {
 
 // RemoveDurably removes a file, if it exists. A power cut does not bring it back.
 func RemoveDurably(path string) error {
-	err := os.Remove(path)
+	err := Remove(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -16,7 +16,7 @@ func TestFloorIsLentOnlyIfChronosFillsTheVolume(t *testing.T) {
 		"beyond the loan": {own: 700 << 10, free: 300 << 10},
 	} {
 		dir := t.TempDir()
-		if err := createReserve(filepath.Join(dir, "data"), c.own); err != nil {
+		if err := createReserve(filepath.Join(dir, logName), c.own); err != nil {
 			t.Fatal(err)
 		}
 		g, err := NewGuard(dir, GuardOptions{Free: func(string) (uint64, uint64, error) { return uint64(c.free), total, nil }})

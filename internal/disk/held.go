@@ -14,12 +14,12 @@ const (
 
 // Rename is [os.Rename]. On Windows, it waits up to five seconds for a program that holds either file.
 func Rename(oldpath, newpath string) error {
-	return retryWhile(isHeld, func() error { return os.Rename(oldpath, newpath) })
+	return retryWhile(IsHeld, func() error { return os.Rename(oldpath, newpath) })
 }
 
 // Remove is [os.Remove]. On Windows, it waits up to five seconds for a program that holds the file.
 func Remove(name string) error {
-	return retryWhile(isHeld, func() error { return os.Remove(name) })
+	return retryWhile(IsHeld, func() error { return os.Remove(name) })
 }
 
 // RemoveAll is [os.RemoveAll]. On Windows, it waits up to five seconds for programs that hold files.

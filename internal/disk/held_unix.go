@@ -2,8 +2,8 @@
 
 package disk
 
-// isHeld reports false, because Unix renames and removes open files.
-func isHeld(error) bool { return false }
+// IsHeld reports false, because Unix renames and removes open files.
+func IsHeld(error) bool { return false }
 
-// isHeldInTree is isHeld for the removal of a directory with its files.
+// isHeldInTree is IsHeld for the removal of a directory with its files.
 func isHeldInTree(error) bool { return false }

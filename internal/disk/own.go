@@ -106,7 +106,7 @@ func CheckNames(dir string, isMember bool) error {
 
 // RemoveScratch removes what a restore has left in a node's directory.
 func RemoveScratch(dir string) error {
-	return errors.Join(os.RemoveAll(filepath.Join(dir, ScratchDir)), removeOlderScratch(filepath.Join(dir, "restore")))
+	return errors.Join(RemoveAll(filepath.Join(dir, ScratchDir)), removeOlderScratch(filepath.Join(dir, "restore")))
 }
 
 // removeOlderScratch removes the folder that older releases use for a restore, if it has a state and nothing else.
@@ -114,7 +114,7 @@ func removeOlderScratch(scratch string) error {
 	entries, _ := os.ReadDir(scratch) // most directories have none
 	_, others, err := List(scratch, StateDir)
 	if len(entries) == 1 && entries[0].Type() == fs.ModeDir && err == nil && len(others) == 0 {
-		return os.RemoveAll(scratch)
+		return RemoveAll(scratch)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func Quarantine(dir string, names []string, reason string) (string, error) {
 	}
 	moved := false
 	for _, name := range names {
-		err := os.Rename(filepath.Join(dir, name), filepath.Join(to, filepath.Base(name)))
+		err := Rename(filepath.Join(dir, name), filepath.Join(to, filepath.Base(name)))
 		if err == nil {
 			moved = true
 			if err := returnOthers(to, dir, name); err != nil {
@@ -48,7 +48,7 @@ func Quarantine(dir string, names []string, reason string) (string, error) {
 			}
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			if !moved {
-				err = errors.Join(err, os.RemoveAll(to))
+				err = errors.Join(err, RemoveAll(to))
 			}
 			return "", err
 		}
@@ -72,7 +72,7 @@ func returnOthers(quarantine, dir, folder string) error {
 	}
 	err = os.Mkdir(filepath.Join(dir, folder), info.Mode().Perm())
 	for _, name := range others {
-		err = errors.Join(err, os.Rename(filepath.Join(quarantine, folder, name), filepath.Join(dir, folder, name)))
+		err = errors.Join(err, Rename(filepath.Join(quarantine, folder, name), filepath.Join(dir, folder, name)))
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func QuarantineBefore(dir string, t time.Time) string {
 func keepNewest(dir string, keep int) error {
 	all := Quarantines(dir)
 	for _, path := range all[:max(0, len(all)-keep)] {
-		if err := os.RemoveAll(path); err != nil {
+		if err := RemoveAll(path); err != nil {
 			return err
 		}
 	}
@@ -140,7 +140,7 @@ func Dispensable(dir string) []string {
 // RemoveDispensable removes these quarantines.
 func RemoveDispensable(dir string) (err error) {
 	for _, path := range Dispensable(dir) {
-		err = errors.Join(err, os.RemoveAll(path))
+		err = errors.Join(err, RemoveAll(path))
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (g *Guard) Grows() bool { return g.grows }
 
 // deleteReserve deletes the reserve.
 func (g *Guard) deleteReserve() {
-	if err := os.Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err,
 			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 		return
@@ -48,7 +48,7 @@ func (g *Guard) ensureReserve(aboveFloor int64) {
 	err := createReserve(g.path, g.reserveWanted)
 	g.reserved = g.reserveWanted
 	if err != nil {
-		_ = os.Remove(g.path)
+		_ = Remove(g.path)
 		g.reserved = 0
 	}
 	g.reserveLog.Retried(g.log, slog.LevelWarn, err, "chronos: cannot create the disk reserve; retrying", "path", g.path)

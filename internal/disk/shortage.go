@@ -116,7 +116,7 @@ func (g *Guard) probe(count int) error {
 	defer func() {
 		for _, f := range files {
 			_ = f.Close()
-			_ = os.Remove(f.Name())
+			_ = Remove(f.Name())
 		}
 	}()
 	for i := range count {

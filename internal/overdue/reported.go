@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -147,7 +148,7 @@ func (m *Monitor) saveReportedOverdue(file string, reported map[string]int64) {
 		return
 	}
 	path := filepath.Join(m.cfg.Dir, file)
-	err := os.Remove(path)
+	err := disk.Remove(path)
 	if os.IsNotExist(err) {
 		err = nil
 	}

@@ -19,7 +19,7 @@ func (rs *Restorer) openScratch() (*store.Store, error) {
 	if !options.InMemory {
 		options.Dir = rs.scratchDir()
 		options.Guard = rs.Commits.Node().Store().Guard() // both stores share the guard against a full disk
-		if err := errors.Join(os.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
+		if err := errors.Join(disk.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
 			return nil, errs.Translate(err)
 		}
 	}

@@ -32,7 +32,7 @@ func TestTenJobsTakeEightMiB(t *testing.T) {
 	t.Parallel()
 	withRealFiles(t)
 	rig.OnDisk(t, chronos.Options{Logger: noWarnings(t)}, func(r *rig.Node) {
-		r.Handle("h", func(context.Context, chronos.Execution) ([]byte, error) { return nil, nil })
+		r.Handle("h", func(context.Context, chronos.Execution) error { return nil })
 		for i := range 10 {
 			r.MustPut(chronos.Job{ID: fmt.Sprint(i), Schedule: chronos.Cron(fmt.Sprint(i, " 3 * * *"))})
 		}

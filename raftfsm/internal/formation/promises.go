@@ -59,7 +59,7 @@ func DropPromises(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	err := os.Remove(filepath.Join(dir, promisesFile))
+	err := disk.Remove(filepath.Join(dir, promisesFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -35,7 +35,7 @@ func MarkGivenWay(dir, reason string) error {
 func (r *recovery) quarantineGivenWay() error {
 	_, peersErr := os.Stat(filepath.Join(r.cfg.Dir, PeersFile))
 	if r.cfg.Cluster == nil || peersErr == nil {
-		if err := os.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {
+		if err := disk.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		} else if err != nil {
 			return err
@@ -75,7 +75,7 @@ func (r *recovery) quarantineIfMarked(mark string, report func(movedTo, why stri
 		return err
 	}
 	report(to, string(why))
-	if err := os.Remove(name); err != nil {
+	if err := disk.Remove(name); err != nil {
 		return err
 	}
 	return disk.SyncDir(r.cfg.Dir)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // failedStarts counts the processes that ended within a minute of their start, without Close.
@@ -66,7 +68,7 @@ func (s failedStarts) restore(earlier startsRecord) {
 
 // clear resets the count of failed starts. It removes the file, or writes 0 if it cannot.
 func (s failedStarts) clear() {
-	if err := os.Remove(s.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(s.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		_ = s.write("0\n")
 	}
 }
@@ -83,5 +85,5 @@ func (s failedStarts) write(text string) error {
 	if err := os.WriteFile(s.path+".tmp", []byte(text), 0o600); err != nil {
 		return err
 	}
-	return os.Rename(s.path+".tmp", s.path)
+	return disk.Rename(s.path+".tmp", s.path)
 }

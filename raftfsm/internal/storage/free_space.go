@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -164,7 +163,7 @@ func (r *recovery) freeSpace() {
 	if spare >= snapshots/snapshotsKept || filledByOthers {
 		return
 	}
-	_ = os.Remove((&logDraft{dir: r.cfg.Dir}).path())
+	_ = disk.Remove((&logDraft{dir: r.cfg.Dir}).path())
 	_ = disk.RemoveScratch(r.cfg.Dir)
 	if err := errors.Join(store.RemoveUnusedCopies(r.cfg.Dir), r.keepOnlyNewestSnapshot()); err != nil {
 		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err,
@@ -206,6 +205,6 @@ func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 		mayWrite: func() error { return nil },
 		replace:  func(_ string, rename func() error) error { return rename() },
 	}
-	defer os.Remove(w.draft.path())
+	defer disk.Remove(w.draft.path())
 	return w.run(context.Background())
 }

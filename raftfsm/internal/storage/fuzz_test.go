@@ -84,7 +84,7 @@ func writtenLog(t testing.TB, path string) []byte {
 		t.Fatal(err)
 	}
 	for i := range uint64(40) {
-		err := b.StoreLog(&raft.Log{Index: i + 1, Term: 1, Data: bytes.Repeat([]byte{byte(i)}, 200)})
+		err := b.StoreLog(withChecksum(&raft.Log{Index: i + 1, Term: 1, Data: bytes.Repeat([]byte{byte(i)}, 200)}))
 		if err != nil {
 			t.Fatal(err)
 		}

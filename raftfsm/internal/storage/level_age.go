@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -75,7 +76,7 @@ func (r *recovery) resetLevelAgeAfterRollback() error {
 	if !r.lastRanOlderRelease() {
 		return nil
 	}
-	if err := os.Remove(filepath.Join(r.cfg.Dir, levelAgeName)); !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(filepath.Join(r.cfg.Dir, levelAgeName)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

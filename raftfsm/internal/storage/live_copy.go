@@ -159,7 +159,7 @@ func (c *liveCopy) dropTorn() error {
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(to)
+	return disk.RemoveAll(to)
 }
 
 // replaceLog makes a new raft.db of the entries that continue the base.

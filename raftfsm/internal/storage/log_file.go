@@ -64,7 +64,7 @@ func (c *logDraft) path() string { return filepath.Join(c.dir, logName+".new") }
 
 // write makes the file of a new log under its temporary name, in place of one that a crash has left.
 func (c *logDraft) write() (err error) {
-	if err := os.Remove(c.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(c.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	b, err := openBolt(c.path(), true) // one sync at the end is enough
@@ -108,7 +108,7 @@ func (c *logDraft) rename() error {
 	if err := removeWatermark(c.dir); err != nil {
 		return err
 	}
-	if err := os.Rename(c.path(), filepath.Join(c.dir, logName)); err != nil {
+	if err := disk.Rename(c.path(), filepath.Join(c.dir, logName)); err != nil {
 		return err
 	}
 	return disk.SyncDir(c.dir)

@@ -133,7 +133,7 @@ func (r *recovery) renamePeersFile() error {
 		return nil
 	}
 	path := filepath.Join(r.cfg.Dir, PeersFile)
-	if err := os.Rename(path, filepath.Join(r.cfg.Dir, peersApplied)); err != nil {
+	if err := disk.Rename(path, filepath.Join(r.cfg.Dir, peersApplied)); err != nil {
 		return fmt.Errorf("%s is in force, and has to be renamed: %w", path, err)
 	}
 	return errors.Join(r.crashPointForTests("renamed"), disk.SyncDir(r.cfg.Dir))

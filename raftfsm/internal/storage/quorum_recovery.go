@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -163,10 +162,10 @@ func (r *recovery) removeEarlierSnapshots(snapshots []*raft.SnapshotMeta, epoch 
 		}
 		dir := filepath.Join(r.snaps.dir, m.ID)
 		// Under the name of an unfinished snapshot, the next start removes what a crash leaves.
-		if err := os.Rename(dir, dir+snapshotTemp); err != nil {
+		if err := disk.Rename(dir, dir+snapshotTemp); err != nil {
 			return err
 		}
-		if err := errors.Join(r.crashPointForTests("tidying snapshots"), disk.SyncDir(r.snaps.dir), os.RemoveAll(dir+snapshotTemp)); err != nil {
+		if err := errors.Join(r.crashPointForTests("tidying snapshots"), disk.SyncDir(r.snaps.dir), disk.RemoveAll(dir+snapshotTemp)); err != nil {
 			return err
 		}
 	}

@@ -90,7 +90,7 @@ func (r *recovery) quarantineFile(name, why string) error {
 	}
 	r.log.Warn("chronos: moved damaged file to quarantine", "path", name, "reason", why, "moved_to", to,
 		"advice", "unless a crash explains this, check whether the disk is failing")
-	if err := os.Rename(filepath.Join(r.cfg.Dir, name), to); err != nil {
+	if err := disk.Rename(filepath.Join(r.cfg.Dir, name), to); err != nil {
 		return err
 	}
 	return errors.Join(disk.SyncDir(filepath.Dir(to)), disk.SyncDir(filepath.Dir(filepath.Join(r.cfg.Dir, name))))

@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // Bolt leaves deleted entries in the free pages of its file, so they leave the disk only with the file. A rewrite
@@ -43,7 +45,7 @@ func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) error {
 	w.gapsUpTo = snapshots[len(snapshots)-1].Index
 	err = w.run(ctx)
 	if d.State.Displaced() == nil {
-		_ = os.Remove(w.draft.path())
+		_ = disk.Remove(w.draft.path())
 	}
 	return err
 }
@@ -88,7 +90,7 @@ type logRewrite struct {
 
 // begin creates the new file. It first removes a file that a crash has left.
 func (w *logRewrite) begin() (err error) {
-	if err := os.Remove(w.draft.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(w.draft.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	w.to, err = openBolt(w.draft.path(), true) // finish syncs it

@@ -58,12 +58,12 @@ func writeRunning(path, logID, nodeID string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(draft, path)
+	return disk.Rename(draft, path)
 }
 
 // MarkStopped notes that the files are closed, so that damage in a later copy of them is not taken for a tear.
 func (d *Directory) MarkStopped() {
 	if d.path != "" {
-		_ = os.Remove(filepath.Join(d.path, disk.RunningName))
+		_ = disk.Remove(filepath.Join(d.path, disk.RunningName))
 	}
 }

@@ -83,7 +83,7 @@ func (s *snapshotStore) removeUnfinished() error {
 	names, err := s.allNames()
 	for _, name := range names {
 		if strings.HasSuffix(name, snapshotTemp) {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, name)))
+			err = errors.Join(err, disk.RemoveAll(filepath.Join(s.dir, name)))
 		}
 	}
 	return err
@@ -146,7 +146,7 @@ func (s *snapshotStore) removeOld() error { return s.keepNewest(snapshotsKept) }
 func (s *snapshotStore) keepNewest(count int) error {
 	paths, err := s.renameOld(count)
 	for _, path := range paths {
-		err = errors.Join(err, os.RemoveAll(path))
+		err = errors.Join(err, disk.RemoveAll(path))
 	}
 	return err
 }
@@ -166,7 +166,7 @@ func (s *snapshotStore) renameOld(kept int) (paths []string, err error) {
 			continue
 		}
 		path := filepath.Join(s.dir, m.ID)
-		if err := os.Rename(path, path+snapshotTemp); err != nil {
+		if err := disk.Rename(path, path+snapshotTemp); err != nil {
 			return paths, err
 		}
 		paths = append(paths, path+snapshotTemp)
@@ -210,7 +210,11 @@ type snapshotSink struct {
 // snapshots/, but not the snapshot's own folder. That must be durable too before the log is
 // shortened.
 func (s *snapshotSink) Close() error {
-	if err := s.SnapshotSink.Close(); err != nil {
+	err := s.SnapshotSink.Close()
+	if rename := (*os.LinkError)(nil); errors.As(err, &rename) && disk.IsHeld(err) { // on Windows, that is Raft's last step
+		err = disk.Rename(rename.Old, rename.New)
+	}
+	if err != nil {
 		return err
 	}
 	if err := s.store.syncAndRemoveOld(s.ID()); err != nil {

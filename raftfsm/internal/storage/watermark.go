@@ -136,7 +136,7 @@ func (w *watermark) sum(b []byte) uint32 {
 // removeWatermark durably removes the watermark file, if there is one. A new raft.db counts its
 // transactions from the beginning, so the old watermark would report lost entries.
 func removeWatermark(dir string) error {
-	err := os.Remove(filepath.Join(dir, watermarkName))
+	err := disk.Remove(filepath.Join(dir, watermarkName))
 	if os.IsNotExist(err) {
 		return nil
 	}

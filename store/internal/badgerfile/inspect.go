@@ -12,6 +12,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
@@ -46,7 +47,7 @@ func inspectLogs(dir string) error {
 		path := filepath.Join(dir, e.Name())
 		switch {
 		case e.Name() == "DISCARD":
-			if err := os.Remove(path); err != nil {
+			if err := disk.Remove(path); err != nil {
 				return err
 			}
 		case strings.HasSuffix(e.Name(), ".mem"), strings.HasSuffix(e.Name(), ".vlog"):

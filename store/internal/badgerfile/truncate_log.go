@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
@@ -26,7 +27,7 @@ func truncateLog(path string) error {
 		return err
 	}
 	if info.Size() == 0 { // Badger refuses to open an empty log
-		return os.Remove(path)
+		return disk.Remove(path)
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

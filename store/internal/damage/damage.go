@@ -28,7 +28,7 @@ var machineErrors = []syscall.Errno{
 // Classify returns an error of opening or reading state as an ErrCorrupt, because most such errors
 // mean damage. Errors of the machine stay as they are, such as a missing permission or a full disk.
 func Classify(err error) error {
-	if err == nil || errors.Is(err, ErrCorrupt) {
+	if err == nil || errors.Is(err, ErrCorrupt) || disk.IsHeld(err) {
 		return err
 	}
 	for _, e := range machineErrors {

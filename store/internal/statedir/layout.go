@@ -146,13 +146,13 @@ func (l Layout) RemoveLeftovers(live string) error {
 	}
 	for _, g := range gens {
 		if g != live {
-			if err := os.RemoveAll(l.GenerationDir(g)); err != nil {
+			if err := disk.RemoveAll(l.GenerationDir(g)); err != nil {
 				return err
 			}
 		}
 	}
 	for _, path := range []string{l.CurrentFile() + ".tmp", l.CleanFile() + ".tmp"} {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := disk.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

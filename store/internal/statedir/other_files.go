@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // ownFile matches the files that Badger and the store make in a generation. File managers, archivers and NAS systems
@@ -18,7 +20,7 @@ func HideOtherLogs(dir string) (err error) {
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		if ext := filepath.Ext(path); (ext == ".mem" || ext == ".vlog") && !ownFile.MatchString(e.Name()) {
-			err = errors.Join(err, os.Rename(path, path+"~"))
+			err = errors.Join(err, disk.Rename(path, path+"~"))
 		}
 	}
 	return err

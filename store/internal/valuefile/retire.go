@@ -2,7 +2,8 @@ package valuefile
 
 import (
 	"errors"
-	"os"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // Seal makes further values go to a new file. It returns the sizes of the files that are not retired, by number.
@@ -55,7 +56,7 @@ func (s *Set) Retire(numbers []uint32) {
 func (s *Set) RemoveRetired() (held bool, err error) {
 	unheld, held := s.takeUnheld()
 	for _, f := range unheld {
-		err = errors.Join(err, f.Close(), os.Remove(f.Name()))
+		err = errors.Join(err, f.Close(), disk.Remove(f.Name()))
 	}
 	return held, err
 }
