@@ -21,6 +21,16 @@ type delegating struct{ http.ResponseWriter }
 
 func (d delegating) FlushError() error { return http.NewResponseController(d.ResponseWriter).Flush() }
 
+// asserting panics if the writer that it wraps cannot flush.
+type asserting struct{ http.ResponseWriter }
+
+func (a asserting) Flush() { a.ResponseWriter.(http.Flusher).Flush() }
+
+// framework is like the writers of echo and gin.
+type framework struct{ asserting }
+
+func (f framework) Unwrap() http.ResponseWriter { return f.ResponseWriter }
+
 func TestEventsBehindMiddleware(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		for name, c := range map[string]struct {
@@ -31,6 +41,9 @@ func TestEventsBehindMiddleware(t *testing.T) {
 			"cannot flush":            {func(w http.ResponseWriter) http.ResponseWriter { return opaque{w} }, 501, "chronoshttp.opaque"},
 			"an outer one cannot":     {func(w http.ResponseWriter) http.ResponseWriter { return unwrapping{opaque{w}} }, 501, "chronoshttp.opaque"},
 			"learns it only by a try": {func(w http.ResponseWriter) http.ResponseWriter { return delegating{opaque{w}} }, 200, "chronoshttp.delegating"},
+			"would panic":             {func(w http.ResponseWriter) http.ResponseWriter { return framework{asserting{opaque{w}}} }, 501, "chronoshttp.opaque"},
+			"panics at the try":       {func(w http.ResponseWriter) http.ResponseWriter { return asserting{opaque{w}} }, 200, "chronoshttp.asserting"},
+			"flushes and unwraps":     {func(w http.ResponseWriter) http.ResponseWriter { return framework{asserting{w}} }, 200, ""},
 			"unwraps":                 {func(w http.ResponseWriter) http.ResponseWriter { return unwrapping{w} }, 200, ""},
 		} {
 			var log strings.Builder
