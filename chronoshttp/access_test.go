@@ -210,15 +210,12 @@ func TestUnderAPrefix(t *testing.T) {
 			"/ops/chronos" + base + "/jobs/a%2F%2Fb":   200,
 			"/ops/chronos" + base + "/jobs/a%2Fb:next": 200,
 			"/ops/chronos/nothing":                     404,
-			"/bare":                                    307,
+			"/bare":                                    200,
 		} {
 			w := httptest.NewRecorder()
 			mux.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", path, nil))
 			if w.Code != want {
 				t.Errorf("%s: %d, wanted %d: %s", path, w.Code, want, w.Body)
-			}
-			if want == 307 {
-				equal(t, "location", w.Header().Get("Location"), "bare/")
 			}
 		}
 	})

@@ -181,7 +181,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.sendProblem(w, r, *refused)
 		return
 	}
-	h.runRoute(w, r, call)
+	h.runRoute(w, withConditions(r), call)
 }
 
 // runRoute carries out a call of the API, if the caller is allowed to make it.

@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"html"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -25,6 +27,11 @@ type asset struct {
 	tag   string
 }
 
+func newAsset(body []byte, media string) asset {
+	sum := sha256.Sum256(body)
+	return asset{body: body, media: media, tag: `"` + hex.EncodeToString(sum[:8]) + `"`}
+}
+
 var mediaTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 	".txt": "text/plain; charset=utf-8",
@@ -41,8 +48,7 @@ func loadAssets() map[string]asset {
 		if err != nil {
 			return err
 		}
-		sum := sha256.Sum256(body)
-		out["/"+name] = asset{body: body, media: mediaTypes[path.Ext(name)], tag: `"` + hex.EncodeToString(sum[:8]) + `"`}
+		out["/"+name] = newAsset(body, mediaTypes[path.Ext(name)])
 		return nil
 	})
 	if err != nil {
@@ -53,24 +59,55 @@ func loadAssets() map[string]asset {
 	return out
 }
 
+// findAsset returns the file of the dashboard that a request is for.
+//
+// The page at /chronos names its files as chronos/assets/..., because a redirect to /chronos/ would never end behind a
+// router that removes trailing slashes. If the router removes them silently, the browser may be at /chronos/ after all,
+// so the files are below /chronos/chronos too.
+func (h *Handler) findAsset(r *http.Request) (asset, bool) {
+	if file, ok := h.assets[r.URL.Path]; ok {
+		return file, true
+	}
+	folder := mountFolder(r)
+	if r.URL.Path == "" {
+		return h.pageAbove(folder), true
+	}
+	name, repeated := strings.CutPrefix(r.URL.Path, "/"+folder+"/assets/")
+	file, ok := h.assets["/assets/"+name]
+	return file, repeated && ok
+}
+
+// pageAbove returns the page that loads its files from a folder beside its own address.
+func (h *Handler) pageAbove(folder string) asset {
+	page := h.assets["/"]
+	files := "./" + path.Join(url.PathEscape(folder), "assets") + "/" // without the dot, a colon would end a scheme
+	body := bytes.ReplaceAll(page.body, []byte(`="assets/`), []byte(`="`+html.EscapeString(files)))
+	return newAsset(body, page.media)
+}
+
+// mountFolder returns the last segment of the prefix that http.StripPrefix has removed. A proxy may have changed the
+// segments before it.
+func mountFolder(r *http.Request) string {
+	whole, err := url.ParseRequestURI(r.RequestURI)
+	if err != nil {
+		return ""
+	}
+	_, folder := path.Split(strings.TrimSuffix(whole.Path, r.URL.Path))
+	return folder
+}
+
 // serveDashboard answers with a file of the dashboard. It returns false if there is none at this
 // path.
 func (h *Handler) serveDashboard(w http.ResponseWriter, r *http.Request) bool {
 	if h.assets == nil || (r.Method != http.MethodGet && r.Method != http.MethodHead) {
 		return false
 	}
-	file, ok := h.assets[r.URL.Path]
-	if !ok && r.URL.Path != "" {
+	file, ok := h.findAsset(r)
+	if !ok {
 		return false
 	}
 	if _, refused := h.authorize(r, Access{Action: ActionRead}); refused != nil {
 		h.sendProblem(w, r, *refused)
-		return true
-	}
-	if r.URL.Path == "" { // StripPrefix took all of it: the page needs a slash to find its files
-		at, _, _ := strings.Cut(r.RequestURI, "?")
-		w.Header().Set("Location", path.Base(at)+"/")
-		w.WriteHeader(http.StatusTemporaryRedirect)
 		return true
 	}
 	w.Header().Set("Content-Type", file.media)

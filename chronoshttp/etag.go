@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"net/http"
 	"strconv"
 	"strings"
 
@@ -28,4 +29,16 @@ func parseIfMatch(header string) (versions []uint64, ok bool) {
 		versions = append(versions, n)
 	}
 	return versions, true
+}
+
+// withConditions returns r with the conditional headers of which the dashboard has sent copies. Middleware against
+// caching, such as chi's NoCache, removes the originals, and an edit would then overwrite a newer version.
+func withConditions(r *http.Request) *http.Request {
+	for _, name := range []string{"If-Match", "If-None-Match"} {
+		if copied := r.Header.Get("Chronos-" + name); copied != "" && r.Header.Get(name) == "" {
+			r = r.Clone(r.Context())
+			r.Header.Set(name, copied)
+		}
+	}
+	return r
 }

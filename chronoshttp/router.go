@@ -105,7 +105,8 @@ func findRoute(r *http.Request) (call, *problem) {
 		allowed = append(allowed, rt.method)
 	}
 	if len(allowed) == 0 {
-		return call{}, &problem{Status: http.StatusNotFound, Code: codeNotFound, Detail: "there is nothing at this path; openapi.json has all there is"}
+		return call{}, &problem{Status: http.StatusNotFound, Code: codeNotFound,
+			Detail: "there is nothing at this path; openapi.json has all there is; a program that mounts the handler below a prefix needs http.StripPrefix"}
 	}
 	if slices.Contains(allowed, http.MethodGet) {
 		allowed = append(allowed, http.MethodHead)

@@ -2,6 +2,7 @@
 
 import { released } from './dom.js';
 import { keepingLevel } from './level.js';
+import { foreignProblem, forMiddleware, noteToken } from './middleware.js';
 
 export class Problem extends Error {
   constructor(body, status) {
@@ -20,27 +21,35 @@ export class Problem extends Error {
 // http://user:password@host/ has the password in its address, and fetch refuses to use
 // such an address. The browser sends the password by itself.
 export function address(path) {
-  const url = new URL(`api/v1${path}`, document.baseURI);
+  const page = new URL(document.baseURI);
+  if (!page.pathname.endsWith('/')) page.pathname += '/'; // a router may remove the slash
+  const url = new URL(`api/v1${path}`, page);
   url.username = '';
   url.password = '';
   return url.href;
 }
 
 async function call(method, path, body, headers, revive) {
+  const writes = method !== 'GET';
   let answer;
   try {
     answer = await fetch(address(path), {
       method, credentials: 'same-origin', cache: 'no-store',
-      headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers },
+      headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...(writes ? forMiddleware(headers) : headers) },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
-    throw new Problem({ title: 'Cannot reach the server', detail: 'The server or the network may be down. This page may show old data.' }, 0);
+    // A redirect to another site's login looks the same to a script.
+    throw new Problem({ title: 'Cannot reach the server', detail: 'The server or the network may be down, or you may have to reload and sign in. This page may show old data.' }, 0);
   }
+  noteToken(answer);
   const text = await answer.text();
   let value = null;
   try { value = text ? JSON.parse(text, revive) : null; } catch { /* a proxy's page */ }
-  if (!answer.ok) throw new Problem(value || { title: `The server answered ${answer.status}` }, answer.status);
+  const ledAway = answer.redirected && !new URL(answer.url).pathname.includes('/api/v1/');
+  const looksOurs = answer.ok ? !text || value !== null : value?.code && value.title;
+  if (ledAway || !looksOurs) throw new Problem(foreignProblem(answer, writes), answer.status);
+  if (!answer.ok) throw new Problem(value, answer.status);
   return value;
 }
 

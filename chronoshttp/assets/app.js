@@ -105,7 +105,10 @@ function noted(status) {
   if (status.clustered) leader = status.leader || '';
 }
 
+const whyPolling = 'No events arrive, so the page asks every five seconds. For live updates, exempt api/v1/events from each middleware or proxy that buffers responses, such as a timeout.';
+
 async function start() {
+  document.getElementById('unstarted').remove();
   theme();
   document.getElementById('skip').addEventListener('click', (e) => { e.preventDefault(); main.focus(); });
   try {
@@ -126,6 +129,7 @@ async function start() {
       const live = document.getElementById('live');
       if (live.dataset.state === state) return;
       live.dataset.state = state;
+      live.title = state === 'polling' ? whyPolling : '';
       document.getElementById('live-text').textContent = state;
     },
   });
