@@ -193,13 +193,16 @@ bench:
 
 ## Examples and the dashboard
 
-.PHONY: examples browser screenshots
+.PHONY: examples browser frameworks screenshots
 
 examples: # as a newcomer starts them
 	./.ci/examples
 
 browser: # the dashboard in headless Chromium
 	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -v .
+
+frameworks: # the dashboard behind the middleware of chi, echo and gin
+	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -tags frameworks -run TestFrameworks .
 
 screenshots: # of the dashboard, for the docs; look at them
 	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestFormPicture' -renew -images $(CURDIR)/docs/images .
