@@ -8,7 +8,7 @@
 //
 // [New] opens the directory, which belongs to one process. It holds payloads unencrypted, so add it to .gitignore.
 //
-//	s, err := chronos.New(chronos.Options{Dir: "data"})
+//	s, err := chronos.New(chronos.Options{Dir: "data/chronos"})
 //
 // # Enqueue and retry
 //

@@ -46,7 +46,7 @@ func ExampleCluster() {
 		panic(err)
 	}
 	s, err := chronos.New(chronos.Options{
-		Dir:  "data",
+		Dir:  "data/chronos",
 		Node: "a", // permanent: the directory belongs to this name
 		Cluster: &chronos.Cluster{
 			ID:       "orders",
@@ -99,7 +99,7 @@ func ExampleCluster_discover() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	secret := chronos.Secret(os.Getenv("CHRONOS_SECRET")) // from "openssl rand -base64 32"
-	s, err := chronos.NewContext(ctx, chronos.Options{Dir: "data", Cluster: &chronos.Cluster{
+	s, err := chronos.NewContext(ctx, chronos.Options{Dir: "data/chronos", Cluster: &chronos.Cluster{
 		ID: "orders", Listen: ":7946", Secrets: []chronos.Secret{secret},
 		Discover: chronos.DNS("orders-peers:7946"), Replicas: 3,
 	}})
@@ -114,7 +114,7 @@ func ExampleCluster_discover() {
 func ExampleCluster_singleReplica() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	dir, store, secret := "data", backup.Dir("/mnt/backups/chronos"), chronos.Secret(os.Getenv("CHRONOS_SECRET"))
+	dir, store, secret := "data/chronos", backup.Dir("/mnt/backups/chronos"), chronos.Secret(os.Getenv("CHRONOS_SECRET"))
 	var probes chronos.Probes // serve Ready and Live
 	s, err := chronos.NewContext(ctx, chronos.Options{
 		Dir: dir, Probes: &probes,

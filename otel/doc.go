@@ -5,7 +5,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	s, err := chronos.New(chronos.Options{Dir: "data", Around: []chronos.Around{t.Around}})
+//	s, err := chronos.New(chronos.Options{Dir: "data/chronos", Around: []chronos.Around{t.Around}})
 //	if err != nil {
 //		return err
 //	}

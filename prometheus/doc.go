@@ -3,7 +3,7 @@
 // of the node.
 //
 //	c := chronosprom.New(chronosprom.Options{})
-//	s, err := chronos.New(chronos.Options{Dir: "data", Around: []chronos.Around{c.Around}})
+//	s, err := chronos.New(chronos.Options{Dir: "data/chronos", Around: []chronos.Around{c.Around}})
 //	if err != nil {
 //		return err
 //	}

@@ -17,7 +17,7 @@ func ExampleNew() {
 	if err != nil {
 		panic(err)
 	}
-	options := chronos.Options{Dir: "data", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}}
+	options := chronos.Options{Dir: "data/chronos", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}}
 	fmt.Println(options.Backups.Store != nil)
 	// Output: true
 }
@@ -30,7 +30,7 @@ func Example() {
 		if err != nil {
 			return nil, err
 		}
-		return chronos.New(chronos.Options{Dir: "data", Backups: &chronos.Backups{
+		return chronos.New(chronos.Options{Dir: "data/chronos", Backups: &chronos.Backups{
 			Store:    bucket,
 			Restore:  &chronos.RestoreOptions{CarryOn: true}, // queued work runs after a restore
 			KeepDays: 7,

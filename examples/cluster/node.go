@@ -102,7 +102,7 @@ func (n *node) serve(orders <-chan order) error {
 func options(name, home string, listener net.Listener, config *tls.Config, peers []chronos.Peer) chronos.Options {
 	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: config}
 	return chronos.Options{
-		Dir:  filepath.Join(home, "data"), // every node has its own
+		Dir:  filepath.Join(home, "data", "chronos"), // every node has its own
 		Node: name,
 		Cluster: &chronos.Cluster{
 			ID: "example", Peers: peers, Listener: listener, Lease: lease,
