@@ -136,7 +136,7 @@ func TestFrameworks(t *testing.T) {
 		{"echo Secure", "/chronos/", underEcho(echoware.SecureWithConfig(echoware.SecureConfig{ContentSecurityPolicy: "default-src 'none'"})), streams},
 		{"echo second policy", "/chronos", underEcho(addPolicy("default-src 'self'")), streams},
 		{"echo second policy with nonce", "/chronos/", underEcho(addPolicy("script-src 'nonce-abcd'")), says("Content-Security-Policy")},
-		{"echo starter kit", "/chronos/", starterKit(nil), namesCSRF},
+		{"echo starter kit", "/chronos/", starterKit(nil), namesCSRF}, // echo 4.16 accepts this write by its Sec-Fetch-Site
 		{"echo starter kit with Skipper", "/chronos/", starterKit(isChronos), polls},
 
 		{"gin", "/chronos", underGin, streams},
