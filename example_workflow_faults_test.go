@@ -97,3 +97,27 @@ func TestRefundExampleCoversEachKindOfFailure(t *testing.T) {
 		rig.WantSame(t, "refunds", outputsOf(k, "refund"), []string{"crash", "error", "panic", "permanent", "timeout"})
 	})
 }
+
+func TestUsersExampleCatchesUpAfterACrash(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := map[string]string{"kept": "1 0 * * *", "changed": "9 0 * * *", "removed": "1 0 * * *"}
+		k := chronostest.New(t, chronostest.Options{OnDisk: true, Declare: func(s *chronos.Scheduler) error {
+			r := &reports{users: func(context.Context) (map[string]string, error) { return table, nil }}
+			r.job = chronos.Define(s, chronos.Job{ID: "report"}, func(ctx context.Context, x chronos.Execution, _ struct{}) error {
+				chronos.SetOutput(ctx, []byte(x.Group+x.Due.UTC().Format(" 15:04")))
+				return nil
+			})
+			return r.sync(t.Context())
+		}})
+		table = map[string]string{"kept": "1 0 * * *", "changed": "4 0 * * *", "added": "5 0 * * *"}
+		k.Kill("node-1")
+		k.Advance(2 * time.Minute)
+		k.Restart("node-1")
+		k.Advance(10 * time.Minute)
+		want := []string{"", "added 00:05", "changed 00:04", "kept 00:01"} // the first is the missed due time of the removed user
+		if got := outputsOf(k, "report"); !slices.Equal(got, want) {
+			t.Errorf("the reports are %q, want %q", got, want)
+		}
+	})
+}
