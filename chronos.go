@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/internal/logging"
@@ -33,7 +34,8 @@ import (
 type Options struct {
 	// Dir is the directory that holds all data. New creates it if it is missing. It belongs to
 	// one process at a time. Required unless InMemory is set. Chronos leaves other files there alone, but a
-	// directory of its own, such as "data/chronos", is easier to move and to restore.
+	// directory of its own, such as "data/chronos", is easier to move and to restore. If a directory named
+	// "chronos" is unused, and its parent has the files of a scheduler, New opens those.
 	Dir string
 	// LockTimeout is how long New waits for another process to release Dir. This happens in a
 	// deployment, when the old process drains while the new one starts. Default 1 minute, or
@@ -206,6 +208,10 @@ func (o Options) withDefaults() (Options, error) {
 	o.Retention.Count = cmp.Or(o.Retention.Count, defaultKeepCount)
 	if o.Logger == nil {
 		o.Logger = slog.Default()
+	}
+	if found := disk.Locate(o.Dir); found != o.Dir {
+		o.Logger.Info("chronos: using the files in the parent of the directory", "path", found)
+		o.Dir = found
 	}
 	return o, nil
 }

@@ -86,6 +86,21 @@ func List(dir, folder string) (own, others []string, err error) {
 	return own, others, err
 }
 
+// Locate returns the directory that has a node's files, or will have them. That is dir, unless the program has changed
+// from a directory to its subdirectory "chronos", and the files are still in the former.
+func Locate(dir string) string {
+	if filepath.Base(dir) != "chronos" {
+		return dir
+	}
+	own, _, err := List(dir, ".")
+	isUnused := len(own) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
+	parent := filepath.Dir(filepath.Clean(dir))
+	if isUnused && exists(filepath.Join(parent, logName)) && exists(filepath.Join(parent, lockName)) {
+		return parent
+	}
+	return dir
+}
+
 // CheckNames returns an UnfitError if no node has used dir yet, and a node would overwrite a file there.
 func CheckNames(dir string, isMember bool) error {
 	names := nodeFiles

@@ -13,6 +13,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // folderMiB returns what a directory takes on its disk or in an archive, whichever is more.
@@ -39,7 +40,7 @@ func TestTenJobsTakeEightMiB(t *testing.T) {
 		r.Start()
 		first := folderMiB(r)
 		most := first
-		for range 45 { // the history stops growing after 30 days
+		for range testlong.Size(2, 45) { // the history stops growing after 30 days
 			time.Sleep(24 * time.Hour)
 			most = max(most, folderMiB(r))
 		}

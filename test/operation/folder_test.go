@@ -113,6 +113,28 @@ func TestTakenNameIsRefused(t *testing.T) {
 	}
 }
 
+func TestDirectoryInTheParentIsFound(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		data := r.Opts.Dir
+		r.MustPut(chronos.Job{})
+		hasJob := func(name string) bool {
+			r.Opts.Dir = filepath.Join(data, name)
+			r.StopFor(0)
+			_, err := r.Get(r.Ctx, "job")
+			return err == nil
+		}
+		if !hasJob("chronos") || hasJob("other") {
+			t.Error("only the name chronos stands for the parent")
+		}
+		r.Stop()
+		r.Must(os.Rename(filepath.Join(data, "other"), filepath.Join(data, "chronos")))
+		if hasJob("chronos") {
+			t.Error("the parent hides a directory that is in use")
+		}
+	})
+}
+
 // litter adds to each folder what a Mac, a NAS and a sync client leave there.
 func litter(t *testing.T, dir string) {
 	entries, _ := os.ReadDir(dir)
