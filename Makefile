@@ -175,11 +175,9 @@ cross:
 	GOOS=windows GOARCH=amd64 $(MAKE) vet MODULES=". cmd/chronos"
 
 # 32-bit programs run on an amd64 machine as they are. Those for arm64 need qemu-user.
-# DISK_ONLY are slow tests of what only a directory needs, which New refuses on 32 bits.
-DISK_ONLY := Quiet|Doze|LetGo|NoCompaction|Footprint|Killed|TestDamage
 .PHONY: test-386 test-arm64
-test-386: # each table takes a buffer of 128 MiB, and their garbage would use up the address space
-	GOMEMLIMIT=1GiB CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off -skip '$(DISK_ONLY)' ./store
+test-386: # in memory, each table takes a buffer of 128 MiB, and their garbage would use up the address space
+	GOMEMLIMIT=1GiB CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off ./store/... ./raftfsm ./raftfsm/internal/storage ./internal/disk
 
 test-arm64:
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -short -vet=off -timeout 60m -exec qemu-aarch64 ./store/...

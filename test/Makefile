@@ -55,6 +55,18 @@ fulldisk: # a volume that fills up, and the cleanup on it
 fulldisk-ci:
 	$(MAKE) fulldisk FILLS=1
 
+.PHONY: faults-386 faults-arm
+faults-386: # kills and power cuts on 32 bits
+	CGO_ENABLED=0 GOARCH=386 $(MAKE) crash powercut
+faults-arm: # a few of them in qemu-user, which is too slow for crowds
+	CGO_ENABLED=0 GOARCH=arm $(GO) test -exec qemu-arm ./faults -count=1 -timeout 1h -v -seed $(SEED) -emulator qemu-arm \
+		-run '^(TestKill|TestPowerCut)$$' -cycles 10 -cuts 5
+
+COPIES ?= 30
+.PHONY: copies
+copies: # cp, tar, rsync and zip copy a running directory; needs strace
+	$(FAULTS) -tags campaign -run TestCopies -parallel 8 -copies $(COPIES)
+
 SCALE ?= 1
 .PHONY: memory
 memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,6 +32,8 @@ var (
 	reopens = flag.Int("reopens", testlong.Size(12, 30), "openings of TestLeaks")
 	seed    = flag.Uint64("seed", 0, "of the random choices; 0 takes CHRONOS_TEST_SEED, or 1")
 	keep    = flag.String("keep", "", "directory for what a failed test leaves behind")
+
+	emulator = flag.String("emulator", "", "program that runs the child processes, such as qemu-arm")
 )
 
 func TestMain(m *testing.M) {
@@ -107,7 +110,8 @@ func start(t *testing.T, cfg childConfig) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &process{t: t, cmd: exec.Command(os.Args[0]), lines: make(chan string, 16), done: make(chan struct{})}
+	command := append(strings.Fields(*emulator), os.Args[0])
+	p := &process{t: t, cmd: exec.Command(command[0], command[1:]...), lines: make(chan string, 16), done: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), childEnv+"="+string(text), "GOTRACEBACK=all")
 	p.cmd.Stderr = &p.stderr
 	stdout, err := p.cmd.StdoutPipe()
