@@ -20,7 +20,8 @@ jobs:
       matrix:
         sections: # all those of .ci/nightly
           - lint verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
-          - wine systems
+          - wine systems copies frameworks
+          - narrow
           - oldest-go tests
           - long race
           - crash powercut disks stops memory soak

@@ -88,9 +88,9 @@ func (m *mailer) check(t *testing.T, dir string, began time.Time) (isTorn bool, 
 		}
 		x, err := s.Execution(t.Context(), row.ID)
 		number, _ := strconv.Atoi(x.Key)
-		content := x.Payload
-		if x.Status == chronos.StatusSucceeded {
-			content = x.Output
+		content := x.Output
+		if err == nil && x.Status != chronos.StatusSucceeded {
+			content, err = s.Payload(t.Context(), row.ID)
 		}
 		if err != nil || string(content) != mailText(number) {
 			t.Fatalf("%+v, %v", x, err)
