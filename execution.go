@@ -413,8 +413,8 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 // may prune a result within a minute, unless its item has a TriggerRequest.Key. If the disk has needed the room of such
 // a success (see [Retention]), Wait still returns its Status, with OutputTruncated in place of an output.
 //
-// Wait learns of an end at once, on any node. On a busy scheduler, Executions and Events may show a success
-// that nothing waits for up to 20 ms later.
+// Wait learns of an end at once, on any node. In steady traffic, Executions and Events may show a success
+// that nothing waits for up to 100 ms later.
 //
 // In a handler, pass the handler's context. Options.PayloadMemory then cannot keep the execution from starting.
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/internal/logging"
@@ -79,6 +80,7 @@ func (s *Scheduler) plannerConfig() planner.Config {
 		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
 		Now:            s.now,
 		SimulatedClock: s.options.hooks.Process != nil,
+		SharesEntries:  !fakeclock.InUse() || s.options.hooks.ShareOnFakeClock, // tests expect each run at its due time
 		DiskFull:       func() bool { return s.node.DiskFull() },
 		StateFull:      func() bool { return s.node.StopsSchedules() },
 	}

@@ -99,9 +99,8 @@ type Config struct {
 	HoldBackAlways bool
 	// DeferOnFakeClock lets Node.Defer work under testing/synctest, too. For tests.
 	DeferOnFakeClock bool
-	// SingleTimeout is the timeout of Raft's elections and heartbeats on a node that is alone. It
-	// does not delay the start, because such a node elects itself at once. Default 500 ms.
-	// Simulations of years set it higher, because a leader checks itself at this interval.
+	// SingleTimeout is how soon a node that is alone elects itself again, after a failed write has ended its
+	// leadership. At its start, it does so at once. Default 500 ms.
 	SingleTimeout time.Duration
 
 	// MaxLevel makes the node behave like an older program, which knows feature levels only up to
@@ -195,7 +194,7 @@ func (n *Node) storageConfig() storage.Config {
 func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(id)
-	timeout := c.SingleTimeout
+	timeout := max(c.SingleTimeout, time.Hour) // a leader wakes up at this interval, and has nobody to ask
 	rc.CommitTimeout = 50 * time.Millisecond
 	if c.Cluster != nil {
 		timeout = cmp.Or(c.testRaftTimeout, max(raftPatience, 3*c.Cluster.heartbeat())) // watchLeader acts sooner

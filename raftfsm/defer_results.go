@@ -2,8 +2,8 @@ package raftfsm
 
 import (
 	"context"
+	"math/bits"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -16,20 +16,20 @@ import (
 
 const (
 	// deferMax is how long a result waits for the next entry.
-	deferMax = 20 * time.Millisecond
-	// busyAfter says when the log is busy: when it has got that many entries more than one in each deferMax. logPace
-	// counts a surplus of at most twice that many, so a burst is soon forgotten.
-	busyAfter = 5
+	deferMax = 100 * time.Millisecond
+	// The traffic is steady if the log has got entries in steadySlots of the last paceSlots spans of deferMax.
+	paceSlots   = 10
+	steadySlots = 6
 )
 
-// Defer hands results of attempts to the leader, which commits them with its next entry, or after 20 ms. It does not
+// Defer hands results of attempts to the leader, which commits them with its next entry, or after 100 ms. It does not
 // wait for that, and they are lost if the leader fails: the caller must see them applied, or propose them again.
 //
 // It returns false if the caller should propose them at once: if something waits for one of them, or if the log is so
 // quiet that no entry is likely to follow. In a cluster it needs feature level 6, because older members do not tell the
 // leader of their calls of Await.
 func (n *Node) Defer(ctx context.Context, results []*Command) bool {
-	if !n.defersResults() || n.freesSpace() || !n.pace.isBusy() || !n.nothingWaitsFor(results) {
+	if !n.defersResults() || n.freesSpace() || !n.pace.isSteady() || !n.nothingWaitsFor(results) {
 		return false
 	}
 	requests, err := splitIntoRequests(results)
@@ -159,24 +159,31 @@ func (d *deferredRequests) commands() (all []*Command) {
 
 // logPace measures whether entries follow each other within deferMax.
 type logPace struct {
-	applied uint64
-	// reaches is where the recent entries would end if each took deferMax; nil before the first.
-	reaches atomic.Pointer[time.Time]
+	mu     sync.Mutex
+	began  time.Time // of the newest slot
+	filled uint64    // a bit for each slot with an entry, the newest slot lowest
 }
 
-// noteApplied counts the entries up to an index. Only the state machine's goroutine calls it.
-func (p *logPace) noteApplied(index uint64) {
-	took := deferMax * time.Duration(min(index-p.applied, 2*busyAfter))
-	p.applied = index
-	reaches := time.Now().Add(min(p.ahead()+took, 2*busyAfter*deferMax))
-	p.reaches.Store(&reaches)
+func (p *logPace) noteApplied() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.advance()
+	p.filled |= 1
 }
 
-func (p *logPace) ahead() time.Duration {
-	if reaches := p.reaches.Load(); reaches != nil {
-		return max(time.Until(*reaches), 0)
+func (p *logPace) isSteady() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.advance()
+	return bits.OnesCount64(p.filled%(1<<paceSlots)) >= steadySlots
+}
+
+// advance moves on to the slot of the present moment. The caller holds mu.
+func (p *logPace) advance() {
+	if p.began.IsZero() {
+		p.began = time.Now()
 	}
-	return 0
+	passed := time.Since(p.began)
+	p.filled <<= passed / deferMax
+	p.began = p.began.Add(passed.Truncate(deferMax))
 }
-
-func (p *logPace) isBusy() bool { return p.ahead() > busyAfter*deferMax }

@@ -27,6 +27,9 @@ type leadership struct {
 	markNodesUnschedulable func() error
 	// chooseClock is called before this node leads. It may be nil.
 	chooseClock func()
+	// electSelf is called every electEvery while Raft is a follower. It is nil unless the node is alone.
+	electSelf  func()
+	electEvery time.Duration
 	// onLeads is called when this node has begun to lead. It may be nil.
 	onLeads func()
 	// onBarrierResult is called with Raft's answer to each barrier. It may be nil.
@@ -98,7 +101,15 @@ type electionState struct {
 func (l *leadership) watchRaft() {
 	e := &electionState{}
 	for {
+		var election <-chan time.Time
+		if l.electSelf != nil && !e.elected {
+			election = time.After(l.electEvery)
+		}
 		select {
+		case <-election:
+			if l.raft.State() == raft.Follower {
+				l.electSelf()
+			}
 		case elected := <-l.notify:
 			e.elected = elected
 			if elected {

@@ -295,6 +295,9 @@ func (n *Node) watchElections() {
 		n.leadership.transferIfBehind = n.transferIfBehind
 		n.leadership.chooseClock = n.chooseClock
 		n.leadership.markNodesUnschedulable = n.markNodesUnschedulable // after a restart of the cluster, some may be dead
+	} else {
+		n.leadership.electSelf = n.electSelf
+		n.leadership.electEvery = n.cfg.SingleTimeout
 	}
 	n.leadership.onBarrierResult = n.stuckTransfer.noteRaftAnswer // notices if a failed leadership transfer blocks Raft
 	n.leadership.start(n.raft)
@@ -317,7 +320,7 @@ func (n *Node) reportApplied(e *Effects) {
 			n.mesh.Forget(node)
 		}
 	}
-	n.pace.noteApplied(n.st.Index())
+	n.pace.noteApplied()
 	if n.isOpen.Load() {
 		n.raiseIfNeededAtOnce()
 		n.releaseIfAwaited() // this entry may have made something wait for a result that was deferred meanwhile

@@ -9,11 +9,11 @@ import (
 
 const (
 	// confirmAfter is how long the leader has to commit a deferred result, before this node proposes it.
-	confirmAfter = 200 * time.Millisecond
+	confirmAfter = 300 * time.Millisecond
 	// deferBatchMax and unconfirmedMax limit deferring to moderate rates. At higher rates, the results that arrive
 	// during a commit share the next log entry anyway.
 	deferBatchMax  = 16
-	unconfirmedMax = 400
+	unconfirmedMax = 600
 	// deferBytesMax limits the data in a deferred batch, which stays in memory for confirmAfter.
 	deferBytesMax = 16 << 10
 )

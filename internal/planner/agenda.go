@@ -137,6 +137,13 @@ func (a *agenda) lineUp(tasks []task, lookAhead int64) {
 	}
 }
 
+// lineUpFrom adds a task to the lineup, from a time after its own.
+func (a *agenda) lineUpFrom(t task, from int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lineup.add(t, from)
+}
+
 // A readPosition is the part of the due index that a pass has to read.
 type readPosition struct {
 	from   store.DueEntry

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -60,7 +61,8 @@ func sortTasks(tasks []task, now int64) {
 func (p *Planner) collect() (work []item, err error) {
 	p.refreshDiskFull()
 	now := p.now()
-	if step, needed := p.agenda.startRead(now + horizon); needed {
+	// The horizon moves by whole seconds, because to begin a read costs more than an entry does.
+	if step, needed := p.agenda.startRead(now - now%int64(time.Second) + horizon); needed {
 		if err := p.viewInOrder(func(r *store.Reader) error { return p.readAhead(r, step, now) }); err != nil {
 			return nil, err
 		}
@@ -138,21 +140,26 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 		return nil
 	}
 	// A time beyond the look-ahead is from a wrong clock, and shortenWaits has asked for the command now.
-	if e.Kind == store.DueReady && e.At > t.now && e.At <= t.now+int64(p.cfg.LookAhead) && !mayStartAhead(r, e) {
-		p.agenda.revisitAt(e, e.At)
-		return nil
+	if e.Kind == store.DueReady && e.At > t.now && e.At <= t.now+int64(p.cfg.LookAhead) {
+		if from := p.readyFrom(r, e); from > t.now {
+			p.agenda.revisitAt(e, from)
+			return nil
+		}
 	}
 	return p.commandFor(r, e, t)
 }
 
-// mayStartAhead reports whether a node may get an execution before the time for which it waits. That holds only for a
-// scheduled run after its jitter, because no other execution gives way to work that could use its slot meanwhile.
-func mayStartAhead(r *store.Reader, e task) bool {
+// readyFrom returns from when on a node may get an execution that waits for a time. Only a job's scheduled run after its
+// jitter comes ahead of that time, because no other execution gives way to work that could use its slot meanwhile.
+func (p *Planner) readyFrom(r *store.Reader, e task) int64 {
 	if store.KeyGeneration(e.Exec) == 0 { // only the keys of scheduled runs have a generation
-		return false
+		return e.At
 	}
 	x, _ := r.Execution(e.Job, e.Exec) // the state machine reports what cannot be read
-	return x.GetAttempts() == 0 && !x.GetNotAhead() && x.GetGroup() == ""
+	if x.GetAttempts() == 0 && !x.GetNotAhead() && x.GetGroup() == "" {
+		return minTime
+	}
+	return p.endOfJitter(e, x)
 }
 
 // earliestCommitTime returns from when on the command for a due entry may be committed. Most are

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -39,6 +40,8 @@ type Config struct {
 	// same. Then the planner checks both rarely, and also runs retention rarely. It is for
 	// simulated years, which would spend most of their time on these checks.
 	SimulatedClock bool
+	// SharesEntries lets the runs of groups start up to 100 ms late if many follow each other closely.
+	SharesEntries bool
 	// BeforePass lets a test decide when a pass begins. It may be nil.
 	BeforePass func()
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
@@ -54,6 +57,7 @@ type Planner struct {
 	agenda         agenda
 	attendance     attendance
 	crowd          crowd
+	density        density
 	payloads       payloadCount // of the current pass
 	series         SeriesReader // likewise
 	passLength     int          // how many tasks the next pass takes; 0 means batchMax
@@ -185,6 +189,9 @@ func (p *Planner) idleTime() time.Duration {
 	wakeAt := p.agenda.wakeAt(int64(p.cfg.LookAhead))
 	now := p.now()
 	longest := sleepMax
+	if wakeAt > now+sleepMax {
+		longest = int64(grid.Until(time.Duration(sleepMax)))
+	}
 	if p.cfg.SimulatedClock {
 		longest = sleepMaxSimulated
 	}

@@ -23,9 +23,11 @@ const (
 func (p *Planner) lineUpNew() {
 	added := p.agenda.takeAdded()
 	ranks := ranker{schedules: p.cfg.Schedules}
-	tasks := make([]task, len(added))
-	for i, a := range added {
-		tasks[i] = task{a.Entry, ranks.of(a.Entry, a.Definition)}
+	tasks := make([]task, 0, len(added))
+	for _, a := range added {
+		if t := (task{a.Entry, ranks.of(a.Entry, a.Definition)}); !p.lineUpShared(t, a.Definition) {
+			tasks = append(tasks, t)
+		}
 	}
 	p.agenda.lineUp(tasks, int64(p.cfg.LookAhead))
 }
@@ -49,7 +51,7 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 	ranks := ranker{schedules: p.cfg.Schedules}
 	next := store.DueEntry{At: noneKnown}
 	err := r.DueFrom(step.from, func(e store.DueEntry) (bool, error) {
-		if e.At > step.until || len(tasks) == limit {
+		if e.At > step.until || limit == 0 {
 			next = e
 			return false, nil
 		}
@@ -57,7 +59,11 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 			jobID = e.Job
 			job, _ = r.Job(e.Job) // planning the task reports the error
 		}
-		tasks = append(tasks, task{e, ranks.of(e, definitionFor(r, e, job))})
+		limit--
+		def := definitionFor(r, e, job)
+		if t := (task{e, ranks.of(e, def)}); !p.lineUpShared(t, def) {
+			tasks = append(tasks, t)
+		}
 		return true, nil
 	})
 	if err != nil {

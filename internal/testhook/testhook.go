@@ -15,6 +15,8 @@ import (
 
 // Hooks is what a test changes about one scheduler. The zero value changes nothing.
 type Hooks struct {
+	// ShareOnFakeClock sets planner.Config.SharesEntries under testing/synctest, too.
+	ShareOnFakeClock bool
 	// Raft adjusts the configuration of the node, just before it is opened.
 	Raft func(*raftfsm.Config)
 	// Clock replaces the wall clock.
