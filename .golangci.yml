@@ -88,11 +88,12 @@ linters:
           files: ["**/store/**", "!$test"]
           allow:
             - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/grid
             - github.com/chronos-go/chronos/internal/lasting
             - github.com/chronos-go/chronos/store/internal
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, store imports only internal/disk and internal/lasting
+              desc: of the module, store imports only internal/disk, internal/grid and internal/lasting
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]

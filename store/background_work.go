@@ -8,7 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/internal/grid"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -60,43 +60,49 @@ func (s *Store) pauseForFullDisk(g *generation) error {
 
 // pauseLocked stops Badger's flushes and compactions until the next write. The caller holds g.writing.
 func (s *Store) pauseLocked(g *generation) (err error) {
-	if !g.onDisk() || g.isPaused() || g.closed {
+	if g.isPaused() || g.closed {
 		return nil
 	}
-	_ = s.lengthenLog(g, ownRecordsOnly) // on a full disk, the log's slack takes the record
 	g.currentPause, err = g.fix.Pause(func() error { return writeMeta(g.db, s.format(), nil) })
 	return err
 }
 
-// idleAfter is how long the store writes nothing before the background work pauses. It is longer
-// than flushDelay, so that the work does not pause between two flushes.
+// idleAfter is how long after its last cause the background work pauses.
 const idleAfter = 5 * time.Second
-
-// pauseRecordSize is an upper limit for the size of the format record, which pauseLocked writes.
-const pauseRecordSize = 256
 
 // pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
 // and no compaction is due. An idle store then uses no processor time.
-func (s *Store) pauseWhenIdle(g *generation) error {
+func (s *Store) pauseWhenIdle(g *generation) error { return s.pauseLongAfter(g, &g.lastWrite) }
+
+// pauseBetweenFlushes is pauseWhenIdle for a store with little traffic, to which only a new memtable brings work.
+func (s *Store) pauseBetweenFlushes(g *generation) error {
+	if !g.onDisk() || s.opts.NoCompaction {
+		return nil
+	}
+	return s.pauseLongAfter(g, &g.memtableBegan)
+}
+
+// pauseLongAfter pauses the background work if idleAfter has passed since a time, which g.writing guards.
+func (s *Store) pauseLongAfter(g *generation, cause *time.Time) error {
 	if !g.writing.TryLock() { // in use, so not idle
 		return nil
 	}
 	defer g.writing.Unlock()
-	if g.isPaused() || g.closed || !g.onDisk() {
+	if g.isPaused() || g.closed || time.Since(*cause) < idleAfter {
 		return nil
 	}
-	if time.Since(g.lastWrite) < idleAfter || (!Narrow && hasCompactions(g.db.Levels())) {
+	if g.db.Opts().NumCompactors > 0 && hasCompactions(g.db.Levels()) {
 		return nil
 	}
-	// Pausing writes one small record, so Badger's log file must have its disk space.
-	if hasDiskSpace := g.logSpace.retryAllocation() == nil; !hasDiskSpace {
+	// Pausing may write one small record, so Badger's log file must have its disk space.
+	if hasDiskSpace := !g.onDisk() || g.logSpace.retryAllocation() == nil; !hasDiskSpace {
 		return nil
 	}
 	if err := s.pauseLocked(g); err != nil {
 		return err
 	}
-	if err := g.allocateAfterWrite(pauseRecordSize); !disk.LacksDescriptors(err) { // else the next write tries again
-		return err
+	if g.fix.HasAllocPool() && (g.onDisk() || !Narrow) { // it has a ticker; see avoidOverflowInMemory for the exception
+		g.fix.RemoveAllocPool()
 	}
 	return nil
 }
@@ -131,10 +137,10 @@ func (g *generation) resumeLocked() {
 }
 
 // watchDisk starts a goroutine that pauses Badger's background work while the disk is full or the store is
-// idle. It polls the free space, because other processes may fill the disk: the less there is, the more often.
-// It also notices within a second if the files are removed or replaced.
+// idle. It polls the free space, because other processes may fill the disk: the less there is, the more often,
+// while Badger may write. It also notices within a second if the files are removed or replaced.
 func (s *Store) watchDisk() {
-	if s.guard == nil || s.opts.NoCompaction { // no disk, or no compactions to pause
+	if s.opts.NoCompaction { // no compactions to pause
 		return
 	}
 	s.wg.Go(func() {
@@ -152,7 +158,7 @@ func (s *Store) watchDisk() {
 	})
 }
 
-// wakeDiskWatch has watchDisk check the disk now, because a write was refused. It returns err.
+// wakeDiskWatch has watchDisk check the disk now, because a write was refused, or Badger has got work. It returns err.
 func (s *Store) wakeDiskWatch(err error) error {
 	select {
 	case s.diskFull <- struct{}{}:
@@ -163,13 +169,26 @@ func (s *Store) wakeDiskWatch(err error) error {
 
 // checkDisk pauses or resumes the background work, and returns when to check again.
 func (s *Store) checkDisk() time.Duration {
-	mustRest := s.Displaced() != nil || s.guard.Check() != nil
+	mustRest := s.guard != nil && (s.Displaced() != nil || s.guard.Check() != nil)
+	next := grid.Until(time.Second)
 	for _, g := range s.openGenerations() {
 		if err := s.adjustBackground(g, mustRest); err != nil {
 			_ = s.fail(err)
 		}
+		if s.guard != nil && (mustRest || g.mayWrite()) {
+			next = min(next, s.guard.NextCheck())
+		}
 	}
-	return s.guard.NextCheck()
+	return next
+}
+
+// mayWrite reports whether Badger may write files before the store's next call.
+func (g *generation) mayWrite() bool {
+	if !g.writing.TryLock() {
+		return true
+	}
+	defer g.writing.Unlock()
+	return !g.isPaused()
 }
 
 // adjustBackground pauses Badger's background work if the disk is full, and resumes it afterwards. It

@@ -163,8 +163,8 @@ func TestDoze(t *testing.T) {
 		if since := time.Since(begun); since < idleAfter {
 			t.Errorf("dozes %v after a write", since)
 		}
-		if s.gen.logSpace.rotated() == rotated && s.gen.logSpace.size() <= written {
-			t.Error("what it has written is not counted")
+		if s.gen.logSpace.rotated() != rotated || s.gen.logSpace.size() != written {
+			t.Error("the pause has written to a memtable that has data")
 		}
 		if hasCompactions(s.gen.db.Levels()) {
 			t.Error("dozes while there is something to compact")

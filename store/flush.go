@@ -38,10 +38,17 @@ func (s *Store) flushNow(u urgency) error {
 	if err := s.checkSpace(g); err != nil {
 		return err
 	}
-	if u == flushBackground {
-		s.waitForQuiet(g, quietBeforeFlush, time.Now().Add(flushPatience))
+	if u != flushBackground {
+		return s.flush(g, u)
 	}
-	return s.flush(g, u)
+	s.waitForQuiet(g, quietBeforeFlush, time.Now().Add(flushPatience))
+	if err := s.flush(g, u); err != nil {
+		return err
+	}
+	if err := s.pauseBetweenFlushes(g); err != nil {
+		return s.fail(err)
+	}
+	return nil
 }
 
 // A background flush waits for more urgent work, for at most flushPatience. It starts when no such work

@@ -46,7 +46,8 @@ func (s *Store) beginNextMemtable(g *generation) error {
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}
-	return g.fix.Next()
+	g.memtableBegan = time.Now()
+	return s.wakeDiskWatch(g.fix.Next())
 }
 
 // removeAllocPool makes Badger free the buffer of each table that it has built. Otherwise it keeps eight buffers,

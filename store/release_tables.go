@@ -53,7 +53,7 @@ func (g *generation) pauseDueForRelease() (pause *badger.StreamWriter, ok bool) 
 		return nil, false
 	}
 	defer g.writing.Unlock()
-	if !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
+	if !g.onDisk() || !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
 		return nil, false
 	}
 	g.tablesReleased = time.Now()

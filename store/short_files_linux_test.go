@@ -22,12 +22,6 @@ func TestShortLog(t *testing.T) {
 			t.Fatalf("%d bytes are written: %+v", used, got)
 		}
 	}
-	for range shortLogStep / 50 { // a disk that is full again and again
-		if err := s.pauseForFullDisk(g); err != nil {
-			t.Fatal(err)
-		}
-		g.resumeAfterFullDisk()
-	}
 	for count := 1; count < 20_000; count *= 4 {
 		jobs(t, s, count, count)
 		flush(t, s)

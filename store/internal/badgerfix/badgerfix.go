@@ -102,7 +102,7 @@ func fieldAs[T any](v reflect.Value, names ...string) (value T, ok bool) {
 // PrepareIncremental has three steps: it stops the background work, fails if the memtable has data, and may then
 // compact all tables. Only the first step is wanted. So Pause makes the second fail, and ignores that error.
 func (c *Control) Pause(write func() error) (*badger.StreamWriter, error) {
-	if !c.Full() { // a full memtable already has data, and a write would need a new file
+	if !c.keepsFull || c.list().Empty() {
 		if err := write(); err != nil {
 			return nil, err
 		}
