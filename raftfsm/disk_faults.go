@@ -89,6 +89,9 @@ const (
 // reserveEntry is how many bytes of the reserve one more log entry needs.
 const reserveEntry = 2 << 20
 
+// reserveForRestarts is what results leave of a small reserve, so that the node can stop and start.
+const reserveForRestarts = 128 << 10
+
 // mayUseReserve reports whether encoded commands may be committed although the disk is full. They
 // then use the reserve: disk space that was set aside for the log. Each kind of command may use none,
 // half or all of it.
@@ -118,6 +121,8 @@ func (n *Node) mayUseReserve(body []byte) bool {
 		return false // the commands are committed together, so one that must wait makes all wait
 	case slices.Contains(shares, wholeReserve):
 		return true // such a command must get through, and takes the others along
+	case slices.Contains(shares, halfReserve) && size < n.guard.Reserve(): // no job has RunOnFullDisk
+		return follows || left >= reserveEntry+reserveForRestarts
 	case slices.Contains(shares, halfReserve):
 		return follows || left >= (size+reserveEntry)/2 // the second half is kept for jobs with RunOnFullDisk
 	}

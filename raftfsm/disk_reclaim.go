@@ -32,6 +32,7 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 	defer check.Stop()
 	failing := lasting.Condition{Patience: reclaimRetryMin} // in a burst, the first try often fails
 	var bloat bloatCheck
+	var rounds shrinkRounds
 	for pause := reclaimRetryMin; ; {
 		work := n.relieveTightDisk
 		select {
@@ -41,6 +42,9 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 			switch {
 			case n.mayBeCopied() && bloat.bloated:
 				bloat = bloatCheck{} // the next check measures again
+				if !rounds.mayBegin(n.logs.Appended()) {
+					continue
+				}
 				work = n.shrinkInRounds
 			case isDue:
 				work = n.shrinkFiles

@@ -44,10 +44,29 @@ func (n *Node) renewFiles(ctx context.Context) error {
 	if err := n.snapshotAgain(ctx); err != nil {
 		return err
 	}
+	if err := n.dir.MarkRunning(); err != nil {
+		return err
+	}
 	if sinceOlder.SnapshotIndex == 0 || !files.HasOutgrownLog(sinceOlder.Bytes) {
 		return nil
 	}
 	return n.dir.RewriteLog(ctx, sinceOlder.SnapshotIndex-1)
+}
+
+// shrinkRounds keeps the calls of shrinkInRounds ten minutes apart while the log grows, and would soon be as large again.
+type shrinkRounds struct {
+	last     time.Time
+	appended int64 // at the last question
+}
+
+func (r *shrinkRounds) mayBegin(appended int64) bool {
+	grows := appended-r.appended > measureAfterBytes
+	r.appended = appended
+	if grows && time.Since(r.last) < 10*time.Minute {
+		return false
+	}
+	r.last = time.Now()
+	return true
 }
 
 // shrinkInRounds is shrinkFiles for a directory that may be copied. The second call frees what the first has kept.

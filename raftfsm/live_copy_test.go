@@ -173,6 +173,13 @@ func TestTornCopies(t *testing.T) {
 		for _, harm := range c.harms {
 			harm(dir)
 		}
+		for _, killAt := range []string{"log salvaged", "torn files moved"}[:len(c.kept)] {
+			cfg := testConfig(t, dir)
+			cfg.AtStep = func(step string) error { return map[string]error{killAt: io.EOF}[step] }
+			if _, err := OpenNode(cfg); !errors.Is(err, io.EOF) {
+				t.Fatalf("%s, %s: %v", c.name, killAt, err)
+			}
+		}
 		for start := range 2 {
 			opened, err := OpenNode(testConfig(t, dir))
 			if c.jobs == 0 && errors.Is(err, store.ErrCorrupt) {
@@ -182,11 +189,11 @@ func TestTornCopies(t *testing.T) {
 				t.Fatalf("%s, start %d: %v", c.name, start, err)
 			}
 			note := opened.TornCopy()
-			if got := jobs(t, opened); got != c.jobs || got == 0 || (note != nil) != (c.kept != nil) || len(disk.Quarantines(dir)) != min(len(c.kept), 1) {
+			if got := jobs(t, opened); got != c.jobs || got == 0 || (note != nil) != (c.kept != nil) || len(disk.Quarantines(dir)) != len(c.kept) {
 				t.Fatalf("%s, start %d: %d jobs, torn: %v, in quarantine: %v", c.name, start, got, note, disk.Quarantines(dir))
 			}
 			for _, name := range c.kept {
-				_, err := os.Stat(filepath.Join(note.Path, name))
+				_, err := os.Stat(filepath.Join(disk.Quarantines(dir)[0], name))
 				noError(t, err)
 			}
 			noError(t, opened.Close())

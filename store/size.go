@@ -95,6 +95,7 @@ func (s *Store) FileBytes() (records, copies, buffers int64) {
 			memtables += size
 		case e.Name() == redo.FirstName, e.Name() == redo.SecondName:
 			buffers += size
+		case strings.HasSuffix(e.Name(), ".vlog"): // empty, but on Windows it has its whole size
 		default:
 			records += size
 		}

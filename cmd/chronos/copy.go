@@ -22,7 +22,7 @@ import (
 // notCopied are the parts of a directory that its state does not depend on. A copy of peers.json would
 // ask for a recovery of the cluster.
 var notCopied = map[string]bool{
-	"chronos.lock": true, disk.RunningName: true, "reserve": true, "quarantine": true, disk.ScratchDir: true, "peers.json": true, "diverged": true,
+	"chronos.lock": true, "reserve": true, "quarantine": true, disk.ScratchDir: true, "peers.json": true, "diverged": true,
 }
 
 const (
@@ -35,7 +35,7 @@ const (
 // copy, which the client's close removes. The scheduler on the copy is never started, so it runs no
 // jobs and uses no network.
 func (c *command) openCopy(ctx context.Context) (_ *api, err error) {
-	dir, err := filepath.EvalSymlinks(c.dir)
+	dir, err := filepath.EvalSymlinks(disk.Locate(c.dir))
 	if err != nil {
 		return nil, fmt.Errorf("cannot open --dir: %w", err)
 	}
@@ -120,6 +120,7 @@ func (c *command) copyDirectory(ctx context.Context, from, to string) error {
 // path. It skips what is not copied, such as the lock file. It follows symbolic links, because a
 // part of the directory may be on another disk.
 func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
+	_, isCopy := disk.CopiedFrom(dir) // only then does a tear explain damage
 	var walk func(path string) error
 	walk = func(path string) error {
 		entries, err := os.ReadDir(filepath.Join(dir, path))
@@ -128,7 +129,7 @@ func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
 		}
 		for _, e := range entries {
 			relative := filepath.Join(path, e.Name())
-			if notCopied[relative] || !disk.IsOwn(dir, relative) {
+			if notCopied[relative] || !disk.IsOwn(dir, relative) || (relative == disk.RunningName && !isCopy) {
 				continue
 			}
 			info, err := os.Stat(filepath.Join(dir, relative))

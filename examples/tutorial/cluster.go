@@ -19,7 +19,7 @@ func options() chronos.Options {
 	if *node == "" {
 		return chronos.Options{Dir: "data/chronos"}
 	}
-	return chronos.Options{Dir: "data/chronos-" + *node, Node: *node, Cluster: &chronos.Cluster{
+	return chronos.Options{Dir: "data-" + *node, Node: *node, Cluster: &chronos.Cluster{
 		ID: "shop", Listen: *listen, Replicas: 3, Secrets: []chronos.Secret{chronos.Secret(os.Getenv("CHRONOS_SECRET"))},
 		Discover: func(context.Context) ([]string, error) { return strings.Split(*peers, ","), nil },
 	}}

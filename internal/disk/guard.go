@@ -109,6 +109,9 @@ func newGuard(dir string, opts GuardOptions, grows bool) (*Guard, error) {
 	g.hasFixedFloor = opts.Floor != 0
 	share := int64(min(free, unlimited)) + OwnUsage(dir, ".")
 	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare), max(share/reserveShare, leastReserve)))
+	if info, err := os.Stat(g.path); err == nil && info.IsDir() { // of the program
+		g.path = filepath.Join(dir, "chronos."+ReserveName)
+	}
 	if info, err := os.Stat(g.path); err == nil {
 		g.reserved = info.Size()
 	}

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Identity returns a word that stays with a file when it is written, renamed or given to another user, and that no copy
+// identityOf returns a word that stays with a file when it is written, renamed or given to another user, and that no copy
 // of it has.
-func Identity(path string) (string, error) {
+func identityOf(path string) (string, error) {
 	var st unix.Stat_t
 	err := unix.Stat(path, &st)
 	return strconv.FormatUint(st.Ino, 10), err

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Identity returns a word that stays with a file when it is written, renamed or given to another user, and that no copy
+// identityOf returns a word that stays with a file when it is written, renamed or given to another user, and that no copy
 // of it has.
-func Identity(path string) (string, error) {
+func identityOf(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err

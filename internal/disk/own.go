@@ -24,9 +24,6 @@ const (
 // ScratchDir is the folder of a node's directory that has a backup while it is restored.
 const ScratchDir = "chronos.restore"
 
-// RunningName is the file that tells the directory of a single process from a copy that was made while it ran.
-const RunningName = "chronos.running"
-
 const logName = "raft.db"
 
 // The files whose names a program could also choose: those of any node, and those of a member of a cluster.
@@ -36,7 +33,7 @@ var (
 )
 
 var (
-	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|restore)|peers\.json|state|snapshots|quarantine)$`)
+	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|restore|reserve)|peers\.json|state|snapshots|quarantine)$`)
 	ownInState      = regexp.MustCompile(`^(gen-\d{6,}|LOCK|CREATING|(CURRENT|CLEAN)(\.tmp)?)$`)
 	ownInQuarantine = regexp.MustCompile(`^\d{8}T\d{6}(Z-\d{3,}$|\.\d{9}Z-)`)
 	ownInSnapshots  = regexp.MustCompile(`^\d+-\d+-(\d+)(\.tmp)?$`) // term, index and millisecond
@@ -95,7 +92,10 @@ func Locate(dir string) string {
 	own, _, err := List(dir, ".")
 	isUnused := len(own) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 	parent := filepath.Dir(filepath.Clean(dir))
-	if isUnused && exists(filepath.Join(parent, logName)) && exists(filepath.Join(parent, lockName)) {
+	state, _, _ := List(parent, StateDir)
+	hasState := slices.ContainsFunc(state, func(name string) bool { return strings.HasPrefix(name, "gen-") })
+	hasLog := exists(filepath.Join(parent, logName)) && exists(filepath.Join(parent, lockName)) // other users of Raft have that name, too
+	if isUnused && (hasState || hasLog) {
 		return parent
 	}
 	return dir

@@ -24,11 +24,28 @@ const (
 // files that do not exist. Chronos never reads them again; they are there for people. Only the two
 // newest quarantines stay. It returns the new directory of the files.
 func Quarantine(dir string, names []string, reason string) (string, error) {
-	root := filepath.Join(dir, quarantineName)
-	if err := os.MkdirAll(root, 0o700); err != nil {
+	if err := keepNewest(dir, quarantineKeep-1); err != nil {
 		return "", err
 	}
-	if err := keepNewest(dir, quarantineKeep-1); err != nil {
+	return moveAside(dir, names, reason)
+}
+
+// Discard removes files of dir, so that a kill leaves each folder among them whole or not at all.
+func Discard(dir string, names []string, reason string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	to, err := moveAside(dir, names, reason)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(filepath.Dir(to)) // only if it is empty
+	return RemoveAll(to)
+}
+
+func moveAside(dir string, names []string, reason string) (string, error) {
+	root := filepath.Join(dir, quarantineName)
+	if err := os.MkdirAll(root, 0o700); err != nil {
 		return "", err
 	}
 	to, err := newQuarantine(root)

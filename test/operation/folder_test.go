@@ -68,7 +68,7 @@ func TestFilesOfTheProgramStay(t *testing.T) {
 	withRealFiles(t)
 	dir := t.TempDir()
 	names := []string{
-		"app.db", "probe.0", "restore/state/customers.sql", "snapshots/door/meta.json", "snapshots/upload.tmp", "snapshots/2026-12-31/1.jpg",
+		"app.db", "probe.0", "reserve/tables.csv", "restore/state/customers.sql", "snapshots/door/meta.json", "snapshots/upload.tmp", "snapshots/2026-12-31/1.jpg",
 		"snapshots/31-12-2026.tmp/1.jpg", "state/ui.json", "state/gen-1/model", "quarantine/0.eml", "quarantine/1.eml", "quarantine/2.eml",
 	}
 	writeOthers(t, dir, names...)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
@@ -104,6 +105,7 @@ type Directory struct {
 	startPoint *raft.SnapshotMeta // see SnapshotsForStart; nil if there is none
 
 	hadTornCopy bool // at the start
+	owedMark    *disk.Running
 }
 
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
@@ -131,6 +133,7 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	d.startPoint = r.startPoint
+	d.owedMark = r.owedMark
 	d.hadTornCopy = readTornCopy(cfg.Dir) != nil
 	for _, m := range r.newMembers {
 		d.Survivors = append(d.Survivors, m.Node)

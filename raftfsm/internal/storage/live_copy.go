@@ -19,10 +19,10 @@ import (
 
 // liveCopy is a directory that was copied file by file while a single process wrote to it. Each file is of another
 // moment, and may be torn or missing. The copy starts from the newest state or snapshot that is sound, and the entries
-// that follow that without a gap. A kill at any step leaves a copy that leads to the same result.
+// that follow that without a gap. A kill at any step leaves a copy that leads to the same state.
 type liveCopy struct {
 	r        *recovery
-	original running
+	original disk.Running
 
 	base        Position  // of the newest sound state or snapshot; zero if there is none
 	baseTime    time.Time // of its last change
@@ -40,12 +40,12 @@ const (
 
 // mendCopy turns a live copy into a directory that a crash could have left.
 func (r *recovery) mendCopy() error {
-	original, isCopy := copiedFrom(r.cfg.Dir)
+	original, isCopy := disk.CopiedFrom(r.cfg.Dir)
 	if !isCopy || r.cfg.AcceptLostWrites {
 		return nil
 	}
-	_, err := os.Stat(filepath.Join(r.cfg.Dir, grownName)) // an older release leaves the mark when it forms a cluster
-	c := &liveCopy{r: r, original: original, isMixed: err == nil}
+	c := &liveCopy{r: r, original: original}
+	c.isMixed = hasGrown(r.cfg.Dir) && !original.Grown // an older release leaves the mark when it forms a cluster
 	for _, step := range []func() error{c.readLog, c.readSnapshots, c.readState} {
 		if err := step(); err != nil || c.isMixed {
 			return err
@@ -73,14 +73,14 @@ func (c *liveCopy) readLog() error {
 	}
 	c.noteLogID(logID)
 	c.log = &contents.extent
-	if logs.watermark, err = newWatermark(c.r.cfg.Dir, logID, c.original.nodeID); err != nil {
+	if logs.watermark, err = newWatermark(c.r.cfg.Dir, logID, c.original.Node); err != nil {
 		return err
 	}
 	c.mustReach = logs.watermark.lastEntryAtMost(logs.boltTxIDBeforeOpen)
 	return nil
 }
 
-func (c *liveCopy) noteLogID(id string) { c.isMixed = c.isMixed || id != c.original.logID }
+func (c *liveCopy) noteLogID(id string) { c.isMixed = c.isMixed || id != c.original.LogID }
 
 func (c *liveCopy) readSnapshots() error {
 	snaps, err := openSnapshots(c.r.cfg.Dir, c.r.log, c.r.cfg.RaftLogger)
@@ -151,16 +151,7 @@ func HasJobs(state *store.Store) (found bool) {
 }
 
 // dropTorn moves the torn files away, if the others have all that was acknowledged before the copy began.
-func (c *liveCopy) dropTorn() error {
-	if len(c.torn) == 0 {
-		return nil
-	}
-	to, err := disk.Quarantine(c.r.cfg.Dir, c.torn, reasonCopy)
-	if err != nil {
-		return err
-	}
-	return disk.RemoveAll(to)
-}
+func (c *liveCopy) dropTorn() error { return disk.Discard(c.r.cfg.Dir, c.torn, reasonCopy) }
 
 // replaceLog makes a new raft.db of the entries that continue the base.
 func (c *liveCopy) replaceLog() error {
@@ -181,15 +172,18 @@ func (c *liveCopy) replaceLog() error {
 		return err
 	}
 	first, last := found.around(c.base)
-	isWhole := c.log != nil && last >= max(c.log.last, c.mustReach, 1)
+	isWhole := c.log != nil && last >= max(c.log.last, c.mustReach, 1) && !c.hasLaterSnapshot(found)
 	if !isWhole && !c.baseHasJobs && !putsJob(found, first, last) {
 		return &DamageError{Path: c.r.cfg.Dir, Reason: reasonCopy + ", and no sound part of it has a job", Remedy: remedyCopy}
 	}
 	draft := &logDraft{
-		dir: c.r.cfg.Dir, logID: c.original.logID, nodeID: c.original.nodeID, term: max(c.base.Term, found.entries[last].term),
+		dir: c.r.cfg.Dir, logID: c.original.LogID, nodeID: c.original.Node, term: max(c.base.Term, found.entries[last].term),
 		fill: func(to *LogStore) error { return found.copyTo(to, first, last) },
 	}
 	if err := draft.write(); err != nil {
+		return err
+	}
+	if err := c.r.crashPointForTests("log salvaged"); err != nil {
 		return err
 	}
 	if isWhole {
@@ -197,10 +191,16 @@ func (c *liveCopy) replaceLog() error {
 	} else {
 		err = c.keepTorn(old, cmp.Or(found.writtenAt(last), c.baseTime))
 	}
-	if err := errors.Join(err, old.Close()); err != nil { // Windows cannot replace an open file
+	if err := errors.Join(err, old.Close(), c.r.crashPointForTests("torn files moved")); err != nil { // Windows cannot replace an open file
 		return err
 	}
 	return draft.rename()
+}
+
+// hasLaterSnapshot reports whether the base is a snapshot from long after the end of a sound log. A copy that is put over
+// its original finds such snapshots there.
+func (c *liveCopy) hasLaterSnapshot(found *tornLog) bool {
+	return slices.Contains(c.torn, disk.StateDir) && c.baseTime.Sub(found.writtenAt(c.log.last)) > 10*time.Minute
 }
 
 // putsJob reports whether one of the entries from first to last stores a job.

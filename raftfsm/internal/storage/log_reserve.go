@@ -43,6 +43,23 @@ func (r *logReserve) resize(bytes int64) bool {
 	return r.size != last
 }
 
+// complete gives the reserve its largest size, if the disk has the blocks.
+func (r *logReserve) complete() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	used, err := r.bytesUsed()
+	if r.size == r.largest || err != nil {
+		return
+	}
+	switch {
+	case r.allocatedTo == 0: // the file system sets nothing aside, so bytesLeft goes by the free space
+		r.size = r.largest
+	case store.Preallocate(r.file, used+r.largest):
+		r.size = r.largest
+		r.allocatedTo = used + r.largest
+	}
+}
+
 // bytes returns the size of the reserve, which may be nil.
 func (r *logReserve) bytes() int64 {
 	if r == nil {
@@ -83,12 +100,12 @@ func (r *logReserve) fill() {
 }
 
 // countAppended counts bytes that were appended to the log. A refill is due when they have used a
-// sixteenth of the reserve.
+// 64th of the reserve.
 func (r *logReserve) countAppended(bytes int64) (refillDue bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.written += bytes
-	return r.written >= r.size/16
+	return r.written >= r.size/64
 }
 
 // bytesLeft returns how much the log can still grow on a full disk: what is allocated and not used.

@@ -439,8 +439,8 @@ func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 		return 0, 0
 	}
 	// A disk counts as full while it has some space left, of which a small reserve takes what it lacks.
-	if int64(diskFree) > s.reserve.largest && s.reserve.resize(s.reserve.largest) {
-		s.reserve.fill()
+	if int64(diskFree) > s.reserve.largest {
+		s.reserve.complete()
 	}
 	return s.reserve.bytesLeft(diskFree), s.reserve.bytes()
 }

@@ -22,6 +22,9 @@ func NodeName(cfg Config) (name string, err error) {
 		return "", err
 	}
 	defer lock.Unlock()
+	if original, isCopy := disk.CopiedFrom(cfg.Dir); isCopy { // its log may be torn
+		return original.Node, nil
+	}
 	path := filepath.Join(cfg.Dir, logName)
 	_ = PanicsAsErrors(func() error {
 		if err := checkBoltFile(path); err != nil {

@@ -47,6 +47,7 @@ type recovery struct {
 	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
 	grown         bool          // the log has begun as that of a single process
 	isCopy        bool          // see liveCopy
+	owedMark      *disk.Running
 	plan          plan
 	startPoint    *raft.SnapshotMeta
 }
