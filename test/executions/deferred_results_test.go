@@ -15,7 +15,7 @@ import (
 )
 
 // deferral is how long a result waits for the next log entry.
-const deferral = 20 * time.Millisecond
+const deferral = 100 * time.Millisecond
 
 func deferOnFakeClock(t *testing.T) {
 	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.DeferOnFakeClock = true })
@@ -60,10 +60,11 @@ func (h *heldItem) trigger(job, group string) chronos.Execution {
 	return x
 }
 
-// makeLogBusy commits entries without advancing the clock. No further entry follows.
+// makeLogBusy commits entries at a steady pace. No further entry follows.
 func (h *heldItem) makeLogBusy() {
 	h.t.Helper()
-	for range 12 {
+	for range 10 {
+		time.Sleep(deferral * 4 / 5)
 		h.must(nil, h.s.Sync(h.t.Context()))
 	}
 	time.Sleep(50 * time.Millisecond) // followers learn of the commits
@@ -324,4 +325,17 @@ func feedTrickle(t *testing.T, c *rig.Cluster, items int) {
 	}
 	calls.Wait()
 	time.Sleep(time.Second)
+}
+
+func TestResultWaitsOnlyInSteadyTraffic(t *testing.T) {
+	for pause, isSteady := range map[time.Duration]bool{0: false, 50 * time.Millisecond: true, 140 * time.Millisecond: true, 300 * time.Millisecond: false} {
+		withHeldItem(t, chronos.Options{}, chronos.Job{}, "", func(r *rig.Node, h *heldItem) {
+			for range 30 {
+				time.Sleep(pause)
+				r.Must(r.Sync(r.Ctx))
+			}
+			h.end(nil)
+			h.wantCommitted(!isSteady)
+		})
+	}
 }
