@@ -109,6 +109,8 @@ func (f Files) Next() Step {
 		return ShortenLog
 	case !f.Emptied && withoutNewest >= 0 && isUrgent && (f.hasLongLog() || f.hasGarbage()):
 		return EmptyNewest
+	case !f.Emptied && available < f.Room()/64 && available+f.Newest > max(f.Room()/16, negligible): // or all writes would stop
+		return EmptyNewest
 	case f.LogFillsDisk():
 		return DropLog
 	}

@@ -95,3 +95,20 @@ func after(step Step, f Files) Files {
 	}
 	return f
 }
+
+func TestStepsWithoutGarbage(t *testing.T) {
+	for name, c := range map[string]struct {
+		Files
+		want Step
+	}{
+		"the snapshot would stop all writes": {Files{Spare: 1 << 20, Live: 50 << 20, State: 50 << 20, Newest: 48 << 20}, EmptyNewest},
+		"writes go on beside it":             {Files{Spare: 1 << 20, Loan: 1 << 20, Live: 50 << 20, State: 50 << 20, Newest: 48 << 20}, Rest},
+		"its room would not help":            {Files{Spare: -47 << 20, Live: 50 << 20, State: 50 << 20, Newest: 48 << 20}, Rest},
+		"many tables":                        {Files{Spare: 1 << 40, Live: 50 << 20, State: 50 << 20, Unmerged: true}.Within(1 << 30), RewriteState},
+		"many tables without room":           {Files{Spare: 1 << 40, Live: 50 << 20, State: 50 << 20, Unmerged: true}.Within(80 << 20), Rest},
+	} {
+		if got := c.Next(); got != c.want {
+			t.Errorf("%s: step %d", name, got)
+		}
+	}
+}
