@@ -87,13 +87,14 @@ linters:
           list-mode: lax
           files: ["**/store/**", "!$test"]
           allow:
+            - github.com/chronos-go/chronos/internal/container
             - github.com/chronos-go/chronos/internal/disk
             - github.com/chronos-go/chronos/internal/grid
             - github.com/chronos-go/chronos/internal/lasting
             - github.com/chronos-go/chronos/store/internal
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, store imports only internal/disk, internal/grid and internal/lasting
+              desc: of the module, store imports only internal/container, internal/disk, internal/grid and internal/lasting
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]

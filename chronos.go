@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/findings"
@@ -272,6 +273,9 @@ type Scheduler struct {
 //
 // No job starts before Run, because your program must register its handlers first. You may call
 // every other method at once.
+//
+// In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
+// least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit stays after Close.
 func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }
 
 // NewContext is like [New], but ctx can interrupt the wait for the directory or for other nodes. If ctx ends first,
@@ -298,6 +302,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if err := options.prepareCluster(ctx); err != nil {
 		return nil, err
 	}
+	container.LimitHeap(options.Logger)
 	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.rollout = newRollout(s)
 	s.makeParts()

@@ -32,7 +32,9 @@ func (g *generation) writeToBadger(fn func() error) error {
 		return ErrClosed
 	}
 	g.resumeLocked()
-	defer func() { g.lastWrite = time.Now() }()
+	if !g.onDisk() { // on disk, beginNextMemtable knows better
+		defer func() { g.gotWork = time.Now() }()
+	}
 	return fn()
 }
 
@@ -70,28 +72,17 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 // idleAfter is how long after its last cause the background work pauses.
 const idleAfter = 5 * time.Second
 
-// pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
+// pauseWhenIdle stops Badger's background work until the next write, if it has got none for a while
 // and no compaction is due. An idle store then uses no processor time.
-func (s *Store) pauseWhenIdle(g *generation) error { return s.pauseLongAfter(g, &g.lastWrite) }
-
-// pauseBetweenFlushes is pauseWhenIdle for a store with little traffic, to which only a new memtable brings work.
-func (s *Store) pauseBetweenFlushes(g *generation) error {
-	if !g.onDisk() || s.opts.NoCompaction {
-		return nil
-	}
-	return s.pauseLongAfter(g, &g.memtableBegan)
-}
-
-// pauseLongAfter pauses the background work if idleAfter has passed since a time, which g.writing guards.
-func (s *Store) pauseLongAfter(g *generation, cause *time.Time) error {
+func (s *Store) pauseWhenIdle(g *generation) error {
 	if !g.writing.TryLock() { // in use, so not idle
 		return nil
 	}
 	defer g.writing.Unlock()
-	if g.isPaused() || g.closed || time.Since(*cause) < idleAfter {
+	if g.isPaused() || g.closed || time.Since(g.gotWork) < idleAfter {
 		return nil
 	}
-	if g.db.Opts().NumCompactors > 0 && hasCompactions(g.db.Levels()) {
+	if (!Narrow || !g.onDisk()) && hasCompactions(g.db.Levels()) {
 		return nil
 	}
 	// Pausing may write one small record, so Badger's log file must have its disk space.
@@ -123,6 +114,7 @@ func (g *generation) resumeAfterFullDisk() {
 	g.lockWriting()
 	defer g.unlockWriting()
 	g.resumeLocked()
+	g.gotWork = time.Now()
 }
 
 // resumeLocked restarts Badger's flushes and compactions if they are paused, by canceling the stream
@@ -131,7 +123,6 @@ func (g *generation) resumeLocked() {
 	if g.isPaused() {
 		g.currentPause.Cancel()
 		g.currentPause = nil
-		g.lastWrite = time.Now()
 		g.pausedForFullDisk.Store(false)
 	}
 }

@@ -118,7 +118,7 @@ func TestQuiet(t *testing.T) {
 func (g *generation) idleFor(d time.Duration) {
 	g.writing.Lock()
 	defer g.writing.Unlock()
-	g.lastWrite = time.Now().Add(-d)
+	g.gotWork = time.Now().Add(-d)
 }
 
 // size is what was written to the newest .mem file.
@@ -233,7 +233,7 @@ func TestDozeToCompact(t *testing.T) {
 		if !hasCompactions(s.gen.db.Levels()) {
 			t.Fatal("nothing to compact")
 		}
-		if err := s.adjustBackground(s.gen, false); err != nil || s.gen.hushed() {
+		if err := s.adjustBackground(s.gen, false); err != nil || s.gen.hushed() != Narrow { // which has no compactors
 			t.Errorf("dozes: %v, %v", s.gen.hushed(), err)
 		}
 	})
@@ -252,4 +252,37 @@ func TestToCompact(t *testing.T) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
+}
+
+// Without a new memtable, Badger has no work. So its goroutines rest between the flushes of a trickle, and in an idle memory.
+func TestDozeInATrickle(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		d := newVolume(450 << 20) // so little that a working Badger needs frequent checks
+		onDisk := open(t, Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true})
+		inMemory := open(t, Options{InMemory: true})
+		time.Sleep(time.Second / 2)
+		if next := onDisk.checkDisk(); next > time.Second/4 {
+			t.Errorf("while Badger works, the next check comes after %v", next)
+		}
+		time.Sleep(2 * idleAfter)
+		for i := range 3 {
+			jobs(t, onDisk, i, 1)
+			time.Sleep(flushDelay)
+			synctest.Wait()
+			if !onDisk.gen.hushed() || pendingSize(onDisk.gen) > 0 || onDisk.checkDisk() < time.Second/2 {
+				t.Errorf("no rest after flush %d", i)
+			}
+		}
+		if !inMemory.gen.hushed() || hasAllocPool(onDisk.gen.db) || hasAllocPool(inMemory.gen.db) != Narrow {
+			t.Error("a ticker of Badger runs")
+		}
+		jobs(t, inMemory, 0, 1)
+		flush(t, inMemory)
+		time.Sleep(idleAfter / 2)
+		if inMemory.gen.hushed() {
+			t.Error("in memory, each write may bring work")
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 
+	"github.com/chronos-go/chronos/internal/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -36,15 +37,19 @@ const (
 )
 
 // usualQuarters is the usual size of a memtable, in quarters of memTableSize. Badger builds a table in a buffer
-// that grows from 2 to 6, 14 and then 30 MiB. The table of a usual memtable fits into 14 MiB.
+// that grows from 2 to 6, 14 and then 30 MiB. The table of a usual memtable fits into 14 MiB, unless it has many records
+// of a few KiB, as a backlog does.
 const usualQuarters = 3
+
+// leanMemtable is the size at which a memtable is full in a small container. Its table fits into 14 MiB with a backlog, too.
+const leanMemtable = 8 << 20
 
 // memTableSizeFor returns the size of the memtable for a Badger in dir.
 func memTableSizeFor(dir string, o Options) int64 {
 	switch {
 	case o.Temporary && !o.InMemory:
 		return memTableSize / 2 // one part of a large flush still fits into a transaction
-	case !o.InMemory && hasMemtableLog(dir): // the log may have been written with the largest size
+	case !o.InMemory && hasLargeMemtableLog(dir): // the log may have been written with the largest size
 		return memTableSize
 	}
 	return memTableSize / 4 * usualQuarters
@@ -118,10 +123,19 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *ba
 		createShortDiscard(dir)
 	}
 	db, err = badger.Open(badgerOptions(dir, o, log))
+	if err == nil && db.Opts().MemTableSize == memTableSize && !o.NoCompaction {
+		// Close turns the log into a table. Otherwise a process that has run out of memory would need more than before.
+		if err = db.Close(); err == nil {
+			db, err = badger.Open(badgerOptions(dir, o, log))
+		}
+	}
 	if err != nil {
 		return nil, nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
 	fix = badgerfix.Of(db, log)
+	if container.IsSmall() {
+		fix.LimitMemtables(leanMemtable)
+	}
 	if Narrow && !o.InMemory && !fix.LimitMemtables(narrowMemtable) {
 		return nil, nil, errors.Join(errUnboundedTables, db.Close())
 	}
@@ -164,6 +178,12 @@ func hasMemtableLog(dir string) bool {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".mem") })
+}
+
+// hasLargeMemtableLog reports whether dir has a log that the usual memtable may not take. A record takes less than
+// four times as much in a memtable as in its log.
+func hasLargeMemtableLog(dir string) bool {
+	return slices.ContainsFunc(lengthsOf(dir, ".mem"), func(length int64) bool { return 4*length > memTableSize/4*usualQuarters })
 }
 
 // badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.

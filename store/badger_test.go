@@ -123,7 +123,11 @@ func TestLargestMemtableAfterCrash(t *testing.T) {
 
 	o.Dir = t.TempDir()
 	killed.write(t, o.Dir)
+	o.NoCompaction = false
 	db = openResting(t, o)
+	if db.Opts().MemTableSize == memTableSize {
+		t.Error("the memtables stay large after the crash")
+	}
 	if err := db.View(func(tx *badger.Txn) error { _, err := tx.Get(fmt.Append(nil, values-1)); return err }); err != nil {
 		t.Error(err)
 	}

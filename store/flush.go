@@ -42,10 +42,10 @@ func (s *Store) flushNow(u urgency) error {
 		return s.flush(g, u)
 	}
 	s.waitForQuiet(g, quietBeforeFlush, time.Now().Add(flushPatience))
-	if err := s.flush(g, u); err != nil {
+	if err := s.flush(g, u); err != nil || s.opts.NoCompaction {
 		return err
 	}
-	if err := s.pauseBetweenFlushes(g); err != nil {
+	if err := s.pauseWhenIdle(g); err != nil {
 		return s.fail(err)
 	}
 	return nil

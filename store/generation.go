@@ -47,10 +47,9 @@ type generation struct {
 	pausingForFullDisk atomic.Bool          // pauseForFullDisk is at work
 	pausedForFullDisk  atomic.Bool          // currentPause lasts until there is free space
 	currentPause       *badger.StreamWriter // nil while Badger's background work runs
-	lastWrite          time.Time
-	memtableBegan      time.Time
-	tablesReleased     time.Time // when releaseTables last released the tables
-	closed             bool      // Badger is closed
+	gotWork            time.Time            // when the background work may last have got something to do
+	tablesReleased     time.Time            // when releaseTables last released the tables
+	closed             bool                 // Badger is closed
 
 	mu          sync.Mutex
 	readers     int
@@ -68,7 +67,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	}
 	g := &generation{
 		name: name, dir: dir, db: db, fix: fix, values: &valuefile.Set{}, txCache: newTxCache(),
-		writing: newChannelLock(), readersGone: make(chan struct{}), lastWrite: time.Now(), memtableBegan: time.Now(),
+		writing: newChannelLock(), readersGone: make(chan struct{}), gotWork: time.Now(),
 	}
 	g.pending = memory.NewPending(g.openTables, readApplied)
 	if o.SmallCache {

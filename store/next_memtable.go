@@ -46,7 +46,7 @@ func (s *Store) beginNextMemtable(g *generation) error {
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}
-	g.memtableBegan = time.Now()
+	g.gotWork = time.Now()
 	return s.wakeDiskWatch(g.fix.Next())
 }
 

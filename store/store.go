@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -82,7 +83,7 @@ type Options struct {
 	HoldBackAlways bool
 	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
 	maxRecordsVerifiedInOpen uint64
-	// largeCompactions is set if the disk has space for them.
+	// largeCompactions is set if the disk and the memory have space for them.
 	largeCompactions bool
 	// onFullDisk opens Badger without allocating its log, which the first write then does.
 	onFullDisk bool
@@ -240,7 +241,7 @@ func (s *Store) openDisk() error {
 			return err
 		}
 	}
-	s.opts.largeCompactions = s.guard.HasLargeFloor() // the guard keeps enough space free for them
+	s.opts.largeCompactions = s.guard.HasLargeFloor() && !container.IsSmall()
 	name, err := s.layout.ReadCurrent()
 	if err != nil {
 		return err

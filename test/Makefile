@@ -68,9 +68,11 @@ copies: # cp, tar, rsync and zip copy a running directory; needs strace
 	$(FAULTS) -tags campaign -run TestCopies -parallel 8 -copies $(COPIES)
 
 SCALE ?= 1
-.PHONY: memory
+.PHONY: memory small-container
 memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items
-	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -scale $(SCALE)
+	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -skip TestSmallContainer -scale $(SCALE)
+small-container: # a backlog in 128 MiB; needs the right to make a control group
+	$(GO) test ./memory -tags campaign -count=1 -v -run TestSmallContainer
 
 DAYS ?= 365
 .PHONY: year

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/memorygroup"
 )
 
 // container limits the memory and the disk of a worker, and measures both.
@@ -34,7 +36,7 @@ func (w *week) newContainer(m *machine, volumeMiB, memoryMiB int, enforce bool) 
 	w.mountVolume(c.volume, volumeMiB)
 	script := fmt.Sprintf("#!/bin/sh -e\necho $$ > '%s'\n", c.pidFile)
 	if enforce {
-		if group, err := w.newMemoryGroup(memoryMiB); err != nil {
+		if group, err := memorygroup.New(w.T, memoryMiB); err != nil {
 			w.say("the memory of %s is only measured: %v", m.name, err)
 		} else {
 			script += fmt.Sprintf("echo $$ > '%s/cgroup.procs'\n", group)
@@ -56,26 +58,6 @@ func (w *week) mountVolume(dir string, mib int) {
 		}
 	}
 	w.Cleanup(func() { w.must(syscall.Unmount(dir, syscall.MNT_DETACH)) })
-}
-
-// newMemoryGroup creates a control group below that of this process. With version 2 of control groups, that works
-// only if this group hands its memory controller down.
-func (w *week) newMemoryGroup(mib int) (string, error) {
-	own, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", err
-	}
-	parent, limit, swap := filepath.Join("/sys/fs/cgroup", wordAfter(own, "0::")), "memory.max", "memory.swap.max"
-	if path := wordAfter(own, ":memory:"); path != "" {
-		parent, limit, swap = filepath.Join("/sys/fs/cgroup/memory", path), "memory.limit_in_bytes", "memory.swappiness"
-	}
-	group, err := os.MkdirTemp(parent, "chronos-guest-")
-	if err != nil {
-		return "", err
-	}
-	w.Cleanup(func() { w.must(os.Remove(group)) })
-	_ = os.WriteFile(filepath.Join(group, swap), []byte("0"), 0) // a system without swap may lack the file
-	return group, os.WriteFile(filepath.Join(group, limit), fmt.Append(nil, mib<<20), 0)
 }
 
 // wordAfter returns the word that follows a label, "" if there is none.

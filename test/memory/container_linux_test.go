@@ -1,0 +1,36 @@
+//go:build campaign
+
+package memory
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/memorygroup"
+)
+
+// A backlog is stored and run in 128 MiB, with default options. It needs the right to make a control group.
+func TestSmallContainer(t *testing.T) {
+	if dir := os.Getenv(argumentEnv); dir != "" {
+		b := backlog{items: 89_000, size: 200}
+		fmt.Printf("peak %d MiB\n", peakDuring(func() {
+			s := open(t, chronos.Options{Dir: dir})
+			b.store(t, s)
+			b.run(t, s, time.Millisecond)
+		}))
+		return
+	}
+	group, err := memorygroup.New(t, 128)
+	check(t, err)
+	child := exec.CommandContext(t.Context(), "sh", "-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(group, "cgroup.procs"),
+		os.Args[0], "-test.run", t.Name(), "-scale=1")
+	child.Env = append(os.Environ(), argumentEnv+"="+t.TempDir(), "GOMEMLIMIT=", "GOGC=")
+	out, err := child.CombinedOutput()
+	t.Logf("%s", out)
+	check(t, err)
+}
