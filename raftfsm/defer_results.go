@@ -18,8 +18,8 @@ const (
 	// deferMax is how long a result waits for the next entry.
 	deferMax = 100 * time.Millisecond
 	// The traffic is steady if the log has got entries in steadySlots of the last paceSlots spans of deferMax.
-	paceSlots   = 10
-	steadySlots = 6
+	paceSlots   = 7
+	steadySlots = 4
 )
 
 // Defer hands results of attempts to the leader, which commits them with its next entry, or after 100 ms. It does not

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"runtime"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -59,4 +62,30 @@ func TestFullDiskReserve(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// Raft steps down after a write to a full disk. Its own timer is an hour, so that an idle node sleeps.
+func TestSingleNodeElectsItselfAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isFull atomic.Bool
+		n := mustOpen(t, Config{InMemory: true, NoCompaction: true, LogWrite: func() error {
+			if isFull.Load() {
+				return syscall.ENOSPC
+			}
+			return nil
+		}})
+		isFull.Store(true)
+		if _, err := n.Propose(t.Context(), []*Command{put("refused")}); !errors.Is(err, store.ErrDiskFull) {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		isFull.Store(false)
+		time.Sleep(time.Second)
+		term := n.Status().Term
+		fill(t, n, 0, 1)
+		time.Sleep(time.Minute)
+		if !n.IsLeader() || n.Status().Term != term {
+			t.Errorf("%+v", n.Status())
+		}
+	})
 }

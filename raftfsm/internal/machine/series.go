@@ -79,13 +79,13 @@ func (s series) until() int64 {
 	return s.job.definition().Until
 }
 
-// forPlanner returns the fields by which the planner ranks the series.
+// forPlanner returns the fields by which the planner lines the series up.
 func (s series) forPlanner() *store.Definition {
 	def := s.job.definitionOrNil()
 	if !s.isOfGroup() {
 		return def
 	}
-	return &store.Definition{Schedule: s.record.Timing.Schedule, FixedDelay: s.fixedDelay(), Priority: def.GetPriority()}
+	return &store.Definition{Schedule: s.record.Timing.Schedule, FixedDelay: s.fixedDelay(), Priority: def.GetPriority(), StartDeadline: def.GetStartDeadline()}
 }
 
 // endCatchUp notes that the series runs no further missed due times late, and resets the count of such runs.
