@@ -118,8 +118,8 @@ type Job struct {
 	// removed one of them, only ResumeGroup ends the pause.
 	PauseGroupOnFailure bool
 	// RunOnFullDisk lets the job start while the disk is so full that no other job does. It is for jobs that report the
-	// condition or delete files. The disk reserve lasts for a few thousand small executions. See
-	// docs/runbook.md#full-disk.
+	// condition or delete files. The disk reserve lasts for a few thousand small executions. With such a job, it
+	// takes 32 MiB even if the state is small. See docs/runbook.md#full-disk.
 	RunOnFullDisk bool
 	// SucceedWithin is how long the job may go without a success before it is overdue. An
 	// overdue job is reported once by EventJobOverdue, and by JobState.Overdue until it
