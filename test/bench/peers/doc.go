@@ -6,9 +6,9 @@
 //	go run ./peers -case 'late|rate' -engine 'chronos|river' -postgres URL
 //	go run ./peers -short            # does every case still work?
 //
-// robfig/cron and gocron are always measured, River and DBOS Transact with
-// -postgres, asynq with -redis. The script with-servers starts both servers for
-// one run, and can slow the disk:
+// robfig/cron, gocron and River on SQLite are always measured, River on PostgreSQL
+// and DBOS Transact with -postgres, asynq with -redis. The script with-servers
+// starts both servers for one run, and can slow the disk:
 //
 //	./with-servers -slow-disk -case everyday -count 3
 //

@@ -21,6 +21,7 @@ import (
 const (
 	everydayLimit   = 20  // handlers at once, on each node
 	everydayPayload = 200 // bytes
+	everydayBatch   = 100 // items in a call that stocks the queue
 	everydayRetry   = time.Second
 )
 
@@ -59,11 +60,15 @@ func everydayCase(name, about string, w workload, goals ...goal) bench {
 	withDrain := func(run func(*child, *drain) error) func(*child) error {
 		return func(c *child) error { return run(c, newDrain(w, w.scale*c.Settings.Sizes.Items)) }
 	}
-	return bench{name: name, about: about, mainFigure: "rate", ratioTo: "river", goals: goals, engines: []engine{
+	engines := []engine{
 		{name: "chronos", run: withDrain(everydayChronos)},
 		{name: "river", needs: needPostgres, run: withDrain(everydayRiver)},
 		{name: "asynq", needs: needRedis, run: withDrain(everydayAsynq)},
-	}}
+	}
+	if w.nodes == 1 { // machines cannot share SQLite
+		engines = append(engines, engine{name: "river-sqlite", run: withDrain(everydaySQLite)})
+	}
+	return bench{name: name, about: about, mainFigure: "rate", ratioTo: "river", goals: goals, engines: engines}
 }
 
 // item is the payload for all engines.
@@ -201,7 +206,7 @@ func everydayChronos(c *child, d *drain) error {
 			return nil
 		})
 	}
-	for batch := range slices.Chunk(d.items, 100) {
+	for batch := range slices.Chunk(d.items, everydayBatch) {
 		if _, err := queue.TriggerAll(c.ctx, batch, nil); err != nil {
 			return err
 		}
@@ -244,8 +249,12 @@ func (w *itemWorker) Work(_ context.Context, job *river.Job[item]) error {
 
 func (*itemWorker) NextRetry(*river.Job[item]) time.Time { return time.Now().Add(everydayRetry) }
 
-func everydayRiver(c *child, d *drain) error {
-	r, err := c.openRiverWith(riverConfig(&itemWorker{drain: d}, d.slots()))
+func everydayRiver(c *child, d *drain) error { return c.drainRiver(d, c.openRiverWith) }
+
+func everydaySQLite(c *child, d *drain) error { return c.drainRiver(d, c.openRiverOnSQLite) }
+
+func (c *child) drainRiver(d *drain, open func(*river.Config) (*riverClient, error)) error {
+	r, err := open(riverConfig(&itemWorker{drain: d}, d.slots()))
 	if err != nil {
 		return err
 	}
@@ -254,8 +263,10 @@ func everydayRiver(c *child, d *drain) error {
 	for i, it := range d.items {
 		params[i].Args = it
 	}
-	if _, err := r.client.InsertManyFast(c.ctx, params); err != nil {
-		return err
+	for batch := range slices.Chunk(params, everydayBatch) {
+		if _, err := r.client.InsertManyFast(c.ctx, batch); err != nil {
+			return err
+		}
 	}
 	if err := r.client.Start(c.ctx); err != nil {
 		return err

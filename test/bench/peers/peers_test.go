@@ -91,7 +91,7 @@ func TestExceededLimitIsRefused(t *testing.T) {
 func TestUnder(t *testing.T) {
 	r := &run{settings: settings{Cases: "everyday$", Count: 1, Postgres: "unused", Redis: "unused", Under: "strace -f"}}
 	for _, task := range r.tasks() {
-		if traced := slices.Equal(task.under, []string{"strace", "-f"}); traced != (task.Engine == "chronos") {
+		if traced := slices.Equal(task.under, []string{"strace", "-f"}); traced != (task.Engine == "chronos" || task.Engine == "river-sqlite") {
 			t.Errorf("%s runs under %q", task.Engine, task.under)
 		}
 	}

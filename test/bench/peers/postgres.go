@@ -40,6 +40,11 @@ func (c *child) openDatabase() (*database, error) {
 	return db, nil
 }
 
+func (db *database) count(ctx context.Context, table, condition string) (n int64, err error) {
+	err = db.pool.QueryRow(ctx, "SELECT count(*) FROM "+db.schema+"."+table+" WHERE "+condition).Scan(&n)
+	return n, err
+}
+
 // close leaves nothing in the database.
 func (db *database) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

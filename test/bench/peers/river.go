@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 	"github.com/riverqueue/river/rivertype"
@@ -21,11 +21,24 @@ type noopArgs struct {
 
 func (noopArgs) Kind() string { return "noop" }
 
-// riverClient is River in a schema of its own, tuned: fetches follow each other
-// without a pause, and as many workers as it allows, unless the case sets a limit.
+// riverClient is River on a database of its own.
 type riverClient struct {
-	*database
-	client *river.Client[pgx.Tx]
+	riverDatabase
+	client riverCalls
+}
+
+// riverDatabase is PostgreSQL or SQLite.
+type riverDatabase interface {
+	count(ctx context.Context, table, condition string) (int64, error)
+	close()
+}
+
+// riverCalls is the part of a river.Client that is the same for all databases.
+type riverCalls interface {
+	Start(context.Context) error
+	Stop(context.Context) error
+	Insert(context.Context, river.JobArgs, *river.InsertOpts) (*rivertype.JobInsertResult, error)
+	InsertManyFast(context.Context, []river.InsertManyParams) (int, error)
 }
 
 type noopWorker struct {
@@ -49,14 +62,19 @@ func (c *child) openRiver(work func(noopArgs, time.Time), periodic []*river.Peri
 	return c.openRiverWith(options)
 }
 
-// riverConfig has River run up to limit jobs at once, and fetch them without a pause.
-func riverConfig[T river.JobArgs](worker river.Worker[T], limit int) *river.Config {
+// riverDefaults has River run up to limit jobs at once.
+func riverDefaults[T river.JobArgs](worker river.Worker[T], limit int) *river.Config {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, worker)
-	return &river.Config{
-		Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: limit}},
-		FetchCooldown: river.FetchCooldownMin, FetchPollInterval: 10 * time.Millisecond,
-	}
+	return &river.Config{Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: limit}}}
+}
+
+// riverConfig tunes River for a full queue: it fetches jobs without a pause.
+func riverConfig[T river.JobArgs](worker river.Worker[T], limit int) *river.Config {
+	options := riverDefaults(worker, limit)
+	options.FetchCooldown = river.FetchCooldownMin
+	options.FetchPollInterval = 10 * time.Millisecond
+	return options
 }
 
 // openRiverWith is openRiver for any worker and limit.
@@ -65,27 +83,30 @@ func (c *child) openRiverWith(options *river.Config) (*riverClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &riverClient{database: db}
-	if err := r.createTables(c.ctx); err != nil {
-		r.close()
-		return nil, err
-	}
-	options.Schema = r.schema
-	options.Logger = logger()
-	if r.client, err = river.NewClient(riverpgxv5.New(r.pool), options); err != nil {
-		r.close()
-		return nil, err
-	}
-	return r, nil
+	options.Schema = db.schema
+	return newRiver(c.ctx, db, riverpgxv5.New(db.pool), options)
 }
 
-func (r *riverClient) createTables(ctx context.Context) error {
-	m, err := rivermigrate.New(riverpgxv5.New(r.pool), &rivermigrate.Config{Schema: r.schema, Logger: logger()})
+// newRiver creates River's tables and its client. If that fails, it closes db.
+func newRiver[Tx any](ctx context.Context, db riverDatabase, driver riverdriver.Driver[Tx], options *river.Config) (_ *riverClient, err error) {
+	defer func() {
+		if err != nil {
+			db.close()
+		}
+	}()
+	m, err := rivermigrate.New(driver, &rivermigrate.Config{Schema: options.Schema, Logger: logger()})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = m.Migrate(ctx, rivermigrate.DirectionUp, nil)
-	return err
+	if _, err := m.Migrate(ctx, rivermigrate.DirectionUp, nil); err != nil {
+		return nil, err
+	}
+	options.Logger = logger()
+	client, err := river.NewClient(driver, options)
+	if err != nil {
+		return nil, err
+	}
+	return &riverClient{riverDatabase: db, client: client}, nil
 }
 
 // stop lets what runs end, and records it.
@@ -95,14 +116,12 @@ func (r *riverClient) stop() error {
 	return r.client.Stop(ctx)
 }
 
-func (r *riverClient) countCompleted(ctx context.Context) (n int64, err error) {
-	err = r.pool.QueryRow(ctx, "SELECT count(*) FROM "+r.schema+".river_job WHERE state = $1", rivertype.JobStateCompleted).Scan(&n)
-	return n, err
+func (r *riverClient) countCompleted(ctx context.Context) (int64, error) {
+	return r.count(ctx, "river_job", "state = 'completed'")
 }
 
-func (r *riverClient) countRows(ctx context.Context) (n int64, err error) {
-	err = r.pool.QueryRow(ctx, "SELECT count(*) FROM "+r.schema+".river_job").Scan(&n)
-	return n, err
+func (r *riverClient) countRows(ctx context.Context) (int64, error) {
+	return r.count(ctx, "river_job", "true")
 }
 
 // insert adds n jobs that do nothing, in one call.
