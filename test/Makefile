@@ -252,7 +252,7 @@ fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 PEERS     ?=
 BENCHTIME ?= 1s
 
-.PHONY: bench-peers bench-peers-short everyday everyday-slow figures
+.PHONY: bench-peers bench-peers-short everyday everyday-slow quiet figures
 
 bench-peers:
 	$(GO) test -C bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
@@ -265,10 +265,14 @@ everyday: # the tutorial's queue beside River and asynq, on a PostgreSQL and a R
 everyday-slow: # one node and three, with 2 ms more for each sync; the goals that it prints are those of a fast disk
 	GO=$(GO) bench/with-servers -slow-disk -case 'everyday(-three)?$$' -count 3 $(PEERS)
 
+# The data is not in /tmp, which is often in memory, where no writes are counted.
+quiet: # what a nearly idle service writes and computes, beside River on SQLite; six minutes, without servers
+	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C bench ./peers -case '^quiet' $(PEERS)
+
 # One run gives all figures of docs/performance.md, so that they can be compared with each other.
 FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
 
-figures: everyday everyday-slow memory backup-cost
+figures: everyday everyday-slow quiet memory backup-cost
 	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
 	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
 	$(FIGURES) -case '^day31$$' -customers 10000

@@ -238,20 +238,6 @@ func (d *day31) addSizes(before chronos.NodeStatus) {
 	d.addFigure("disk to allow", state+snapshotsOnDisk*snapshot, "MiB")
 }
 
-// spent is processor time, and bytes that were written to disk.
-type spent struct {
-	processor time.Duration
-	written   int64
-}
-
-// spentSoFar returns what this process has spent. The bytes need Linux.
-func spentSoFar() spent { return spent{processorTime(), procField("/proc/self/io", "write_bytes")} }
-
-func (s spent) since() spent {
-	now := spentSoFar()
-	return spent{now.processor - s.processor, now.written - s.written}
-}
-
 // awaitQuiet waits until this process has been almost idle for four seconds, which is longer than the store
 // delays a flush.
 func awaitQuiet(ctx context.Context) {

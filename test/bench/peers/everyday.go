@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	cryptorand "crypto/rand"
 	"encoding/hex"
@@ -22,6 +23,7 @@ const (
 	everydayLimit   = 20  // handlers at once, on each node
 	everydayPayload = 200 // bytes
 	everydayBatch   = 100 // items in a call that stocks the queue
+	everydayWork    = 10 * time.Millisecond
 	everydayRetry   = time.Second
 )
 
@@ -30,6 +32,7 @@ type workload struct {
 	nodes   int           // River and asynq have one process, with the slots of all nodes
 	work    time.Duration // mean time of a handler
 	failing int           // percent of the items whose first attempt fails
+	payload int           // bytes; 0 means everydayPayload
 	scale   int           // multiplies -items, so that a fast variant lasts as long as the others
 }
 
@@ -38,21 +41,20 @@ func (w workload) slots() int { return w.nodes * everydayLimit }
 // everydayCases lists the benchmarks of a queue with a small limit. Its rate depends on how soon a free slot is
 // filled again, which the cases with thousands of slots do not show.
 func everydayCases() []bench {
-	const work = 10 * time.Millisecond
 	timesRiver := func(times float64) goal {
 		return goal{figure: "rate", higherIsBetter: true, timesPeer: times, peerPattern: "^river$"}
 	}
 	return []bench{
 		everydayCase("everyday", "a queue with 20 slots, handlers of 5 to 15 ms, payloads of 200 bytes",
-			workload{nodes: 1, work: work, scale: 1}, goal{figure: "busy", higherIsBetter: true, limit: 95}),
+			workload{nodes: 1, work: everydayWork, scale: 1}, goal{figure: "busy", higherIsBetter: true, limit: 95}),
 		everydayCase("everyday-tenth", "a tenth of the items fail once, and are retried after a second",
-			workload{nodes: 1, work: work, failing: 10, scale: 1}, timesRiver(1.1)),
+			workload{nodes: 1, work: everydayWork, failing: 10, scale: 1}, timesRiver(1.1)),
 		everydayCase("everyday-half", "half of the items fail once",
-			workload{nodes: 1, work: work, failing: 50, scale: 1}, timesRiver(1.1)),
+			workload{nodes: 1, work: everydayWork, failing: 50, scale: 1}, timesRiver(1.1)),
 		everydayCase("everyday-noop", "20 slots, empty handlers",
 			workload{nodes: 1, scale: 4}, timesRiver(2)),
 		everydayCase("everyday-three", "three nodes with 20 slots each; River and asynq with 60 workers",
-			workload{nodes: 3, work: work, scale: 2}, timesRiver(0.9)),
+			workload{nodes: 3, work: everydayWork, scale: 2}, timesRiver(0.9)),
 	}
 }
 
@@ -79,6 +81,13 @@ type item struct {
 
 func (item) Kind() string { return "item" }
 
+// newItem returns an item with size bytes of random hexadecimal digits.
+func newItem(n, size int) item {
+	random := make([]byte, size/2)
+	_, _ = cryptorand.Read(random) // never fails
+	return item{N: n, Text: hex.EncodeToString(random)}
+}
+
 // drain is the handler of a stocked queue, and measures how an engine empties it.
 type drain struct {
 	workload
@@ -101,10 +110,8 @@ type progress struct {
 
 func newDrain(w workload, items int) *drain {
 	d := &drain{workload: w, emptied: make(chan struct{}), running: make([]int, w.nodes)}
-	random := make([]byte, everydayPayload/2)
 	for n := range items {
-		_, _ = cryptorand.Read(random) // never fails
-		d.items = append(d.items, item{N: n, Text: hex.EncodeToString(random)})
+		d.items = append(d.items, newItem(n, cmp.Or(w.payload, everydayPayload)))
 	}
 	return d
 }

@@ -193,20 +193,20 @@ func (r *run) measureInProcess(ctx context.Context, t task, log io.Writer) (*out
 // printOutcome prints the figures of one measurement when it has ended.
 func (r *run) printOutcome(o *outcome, took time.Duration) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-14s %-18s", o.Case, o.Engine)
+	fmt.Fprintf(&b, "%-15s %-20s", o.Case, o.Engine)
 	for _, f := range o.Figures {
 		fmt.Fprintf(&b, " %s %s", f.Name, amount(f.Value, f.Unit))
 	}
 	fmt.Fprintf(&b, "  (%.1f s, load %.1f, others %.1f cores)", took.Seconds(), o.Load, o.Others)
 	if err := o.whyRefused(); err != nil {
-		fmt.Fprintf(&b, "\n%-33s REFUSED: %s", "", firstLine(err.Error()))
+		fmt.Fprintf(&b, "\n%-36s REFUSED: %s", "", firstLine(err.Error()))
 	} else {
 		for _, c := range o.Controls {
-			fmt.Fprintf(&b, "\n%-33s counted: %s: %d", "", c.What, c.Got)
+			fmt.Fprintf(&b, "\n%-36s counted: %s: %d", "", c.What, c.Got)
 		}
 	}
 	for _, n := range o.Notes {
-		fmt.Fprintf(&b, "\n%-33s %s", "", n)
+		fmt.Fprintf(&b, "\n%-36s %s", "", n)
 	}
 	fmt.Fprintln(r.w, b.String())
 }

@@ -48,6 +48,8 @@ type sizes struct {
 	Customers         int // daily jobs with a month of history
 	Trickle, Log      time.Duration
 	Items             int // in the everyday queue
+	Quiet             time.Duration
+	Large             int // items of 20 KB
 }
 
 var full = sizes{
@@ -59,6 +61,7 @@ var full = sizes{
 	Trickle:   time.Minute, Log: 10 * time.Minute,
 	// If half fail, about 650 items wait for their retry at the end. They have to fit in the tenth that is not measured.
 	Items: 7_000,
+	Quiet: 30 * time.Second, Large: 5_000,
 }
 
 // short proves that every case works; its figures mean nothing. Rows are pruned once
@@ -71,6 +74,7 @@ var short = sizes{
 	Customers: 500,
 	Trickle:   2 * time.Second, Log: 2 * time.Second,
 	Items: 100,
+	Quiet: 2 * time.Second, Large: 100,
 }
 
 // parse reads the command line. With -short, all sizes are small unless they are set.
@@ -108,6 +112,8 @@ func parse(args []string) (settings, error) {
 // flags defines a flag for each size.
 func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.Items, "items", z.Items, "everyday*: items in the queue; twice as many for three nodes, four times for empty handlers")
+	f.DurationVar(&z.Quiet, "quiet", z.Quiet, "quiet-items, quiet-daily: how long; quiet-customers: their period, with 20 customers for each second")
+	f.IntVar(&z.Large, "large", z.Large, "quiet-large: items of 20 KB")
 	f.IntVar(&z.Many, "many", z.Many, "late-many: jobs due in the same second")
 	f.IntVar(&z.Some, "some", z.Some, "late-some: the same, fewer")
 	f.DurationVar(&z.Late, "late", z.Late, "late-*: how long starts are measured")
@@ -145,8 +151,11 @@ func (s *settings) prepare() error {
 	if s.Count < 1 || s.Parallel < 1 {
 		return errors.New("-count and -parallel are at least 1")
 	}
-	if s.Sizes.Items < 10 {
-		return errors.New("-items is at least 10")
+	if s.Sizes.Items < 10 || s.Sizes.Large < 10 {
+		return errors.New("-items and -large are at least 10")
+	}
+	if s.Sizes.Quiet < time.Second {
+		return errors.New("-quiet is at least 1s")
 	}
 	if s.CPUProfile != "" {
 		dir, err := filepath.Abs(s.CPUProfile)

@@ -9,6 +9,20 @@ import (
 	"time"
 )
 
+// spent is processor time, and bytes that were written to disk.
+type spent struct {
+	processor time.Duration
+	written   int64
+}
+
+// spentSoFar returns what this process has spent. The bytes need Linux.
+func spentSoFar() spent { return spent{processorTime(), procField("/proc/self/io", "write_bytes")} }
+
+func (s spent) since() spent {
+	now := spentSoFar()
+	return spent{now.processor - s.processor, now.written - s.written}
+}
+
 // residentMemory is what this process has in memory, in KiB: all of it, and how much of
 // that is not backed by files.
 func residentMemory() (all, anonymous int64) {
