@@ -266,7 +266,7 @@ everyday-slow: # one node and three, with 2 ms more for each sync; the goals tha
 	GO=$(GO) bench/with-servers -slow-disk -case 'everyday(-three)?$$' -count 3 $(PEERS)
 
 # The data is not in /tmp, which is often in memory, where no writes are counted.
-quiet: # what a nearly idle service writes and computes, beside River on SQLite; six minutes, without servers
+quiet: # what a nearly idle service writes and computes, beside River on SQLite; seven minutes, without servers
 	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C bench ./peers -case '^quiet' $(PEERS)
 
 # One run gives all figures of docs/performance.md, so that they can be compared with each other.

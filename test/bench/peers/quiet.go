@@ -51,13 +51,17 @@ func (c *child) measureLarge(run func(*child, *drain) error) error {
 	if err := run(c, d); err != nil {
 		return err
 	}
-	c.addFigure("written", float64(before.since().written)/float64(len(d.items))/largePayload, "× payload")
+	cost := before.since()
+	payloads := float64(len(d.items)) * largePayload
+	c.addFigure("written", float64(cost.written)/payloads, "× payload")
+	c.addFigure("in write calls", float64(cost.passed)/payloads, "× payload")
 	return nil
 }
 
 // addCost adds the figures of what each of some runs has cost.
 func (c *child) addCost(cost spent, runs int) {
 	c.addFigure("written", float64(cost.written)/float64(runs)/1e3, "KB")
+	c.addFigure("in write calls", float64(cost.passed)/float64(runs)/1e3, "KB")
 	c.addFigure("cpu", float64(cost.processor.Microseconds())/float64(runs), "µs")
 }
 

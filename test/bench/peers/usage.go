@@ -12,15 +12,20 @@ import (
 // spent is processor time, and bytes that were written to disk.
 type spent struct {
 	processor time.Duration
-	written   int64
+	// Linux counts a whole folio of its cache as written, even if only one page of it goes to the disk. So written
+	// varies with the kernel and from run to run. passed, the bytes given to write calls, is steady, but lacks mapped files.
+	written, passed int64
 }
 
 // spentSoFar returns what this process has spent. The bytes need Linux.
-func spentSoFar() spent { return spent{processorTime(), procField("/proc/self/io", "write_bytes")} }
+func spentSoFar() spent {
+	const io = "/proc/self/io"
+	return spent{processorTime(), procField(io, "write_bytes"), procField(io, "wchar")}
+}
 
 func (s spent) since() spent {
 	now := spentSoFar()
-	return spent{now.processor - s.processor, now.written - s.written}
+	return spent{now.processor - s.processor, now.written - s.written, now.passed - s.passed}
 }
 
 // residentMemory is what this process has in memory, in KiB: all of it, and how much of
