@@ -16,10 +16,13 @@ func dailyChronos(c *child, options chronos.Options) error {
 		return err
 	}
 	defer s.Close()
-	job := chronos.Job{ID: "report", Handler: "noop", Schedule: chronos.Every(24 * time.Hour).StartingAt(time.Now())}
+	job := chronos.Job{ID: "report", Handler: "noop", Schedule: chronos.Every(24 * time.Hour).Anchor(time.Now().Add(12 * time.Hour))}
 	stop, err := s.putAndRun(func(context.Context, chronos.Execution) error { return nil }, []chronos.Job{job})
 	if err != nil {
 		return err
+	}
+	if _, err := s.Trigger(c.ctx, job.ID, chronos.TriggerRequest{}); err != nil {
+		return errors.Join(err, stop())
 	}
 	err = c.measureWakeUps(s.countSucceeded)
 	return errors.Join(err, stop())
