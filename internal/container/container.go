@@ -5,12 +5,9 @@ package container
 
 import (
 	"io/fs"
-	"log/slog"
 	"math"
 	"os"
 	"path"
-	"runtime/debug"
-	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,37 +17,12 @@ import (
 // roomy is the memory from which on these peaks fit.
 const roomy = 256 << 20
 
-// leastLimit keeps a quiet service from collecting all the time: Go counts the untouched part of a memtable, too.
-const leastLimit = 80 << 20
-
 const unlimited = math.MaxInt64
 
 var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 
 // IsSmall reports whether this process is in a container with little memory.
 func IsSmall() bool { return memory() < roomy }
-
-// LimitHeap gives Go's collector a soft limit in a small container, unless the program has its own settings.
-func LimitHeap(log *slog.Logger) {
-	if limit, isSet := limitHeap(memory()); isSet {
-		log.Info("chronos: set Go's memory limit for this small container; GOMEMLIMIT overrides it", "limit", limit)
-	}
-}
-
-func limitHeap(memory int64) (limit int64, isSet bool) {
-	const defaultGOGC = 100
-	s := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/heap/live:bytes"}}
-	metrics.Read(s)
-	isTuned := s[0].Value.Uint64() != defaultGOGC || s[1].Value.Uint64() != unlimited || os.Getenv("GOMEMLIMIT") != ""
-	// Such a heap survives only because it is untouched or swapped out. With a limit, the collector would never rest.
-	exceeds := s[2].Value.Uint64() > uint64(memory/2)
-	if memory >= roomy || isTuned || exceeds {
-		return 0, false
-	}
-	limit = max(memory/3*2, leastLimit) // the rest is for the program's code, for mapped files and for the kernel
-	debug.SetMemoryLimit(limit)
-	return limit, true
-}
 
 // readMemory returns the lowest limit of this process's control group and of the groups above it.
 func readMemory(root fs.FS) int64 {

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"testing"
 	"testing/fstest"
+	"time"
 )
 
 func system(groups string) fstest.MapFS {
@@ -49,31 +50,68 @@ func FuzzReadMemory(f *testing.F) {
 	})
 }
 
-func TestLimitHeap(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+func withDefaultCollector(t *testing.T) {
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	percent := debug.SetGCPercent(100)
+	limit := debug.SetMemoryLimit(unlimited)
+	t.Cleanup(func() {
+		debug.SetGCPercent(percent)
+		debug.SetMemoryLimit(limit)
+	})
+}
+
+func TestNewHeapLimit(t *testing.T) {
 	for name, c := range map[string]struct {
-		memory, before, want int64
-		gogc, heap           int
-		env                  string
+		memory, want int64
+		tune         func()
 	}{
-		"small":     {150 << 20, unlimited, 100 << 20, 100, 50 << 20, ""},
-		"tiny":      {48 << 20, unlimited, leastLimit, 100, 0, ""},
-		"roomy":     {roomy, unlimited, unlimited, 100, 0, ""},
-		"own limit": {120 << 20, 1 << 30, 1 << 30, 100, 0, ""},
-		"own GOGC":  {120 << 20, unlimited, unlimited, 20, 0, ""},
-		"off":       {120 << 20, unlimited, unlimited, 100, 0, "off"},
-		"ballast":   {120 << 20, unlimited, unlimited, 100, 61 << 20, ""},
+		"small":       {150 << 20, 100 << 20, func() {}},
+		"tiny":        {48 << 20, leastLimit, func() {}},
+		"roomy":       {roomy, unlimited, func() {}},
+		"own limit":   {150 << 20, 1 << 30, func() { debug.SetMemoryLimit(1 << 30) }},
+		"own percent": {150 << 20, unlimited, func() { debug.SetGCPercent(20) }},
+		"GOGC":        {150 << 20, unlimited, func() { t.Setenv("GOGC", "100") }},
+		"GOMEMLIMIT":  {150 << 20, unlimited, func() { t.Setenv("GOMEMLIMIT", "off") }},
 	} {
-		t.Setenv("GOMEMLIMIT", c.env)
-		debug.SetGCPercent(c.gogc)
-		debug.SetMemoryLimit(c.before)
-		heap := make([]byte, c.heap)
-		runtime.GC()
-		_, isSet := limitHeap(c.memory)
-		if got := debug.SetMemoryLimit(-1); got != c.want || isSet != (c.want != c.before) {
-			t.Errorf("%s: %d, %v", name, got, isSet)
+		withDefaultCollector(t)
+		c.tune()
+		if newHeapLimit(c.memory); currentLimit() != c.want {
+			t.Errorf("%s: %d", name, currentLimit())
 		}
-		runtime.KeepAlive(heap)
 	}
+}
+
+func TestLimitGivesWayToALastingHeap(t *testing.T) {
+	withDefaultCollector(t)
+	l := newHeapLimit(150 << 20)
+	now := time.Now()
+	for i, step := range []struct{ live, limit int64 }{{30, 100}, {90, 100}, {90, 100}, {120, 100}, {120, 135}, {30, 135}, {90, 100}} {
+		now = now.Add(peakLasts / 2)
+		if !l.adjust(step.live<<20, now) || currentLimit() != step.limit<<20 {
+			t.Errorf("step %d: %d MiB", i, currentLimit()>>20)
+		}
+	}
+	debug.SetMemoryLimit(1 << 30)
+	if l.adjust(0, now.Add(time.Hour)) || currentLimit() != 1<<30 {
+		t.Error("the program's own limit does not stay")
+	}
+}
+
+func TestLimitFollowsCollections(t *testing.T) {
+	withDefaultCollector(t)
+	heap := make([]byte, 100<<20)
+	defer runtime.KeepAlive(heap)
+	l := newHeapLimit(150 << 20)
+	l.lowest = unlimited
+	l.since = time.Now().Add(50*time.Millisecond - peakLasts)
+	runtime.GC()
+	l.followCollections()
+	for range 1000 {
+		if runtime.GC(); currentLimit() >= 150<<20 {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Error("the limit does not rise")
 }
