@@ -193,7 +193,9 @@ func (s *Store) adjustBackground(g *generation, full bool) error {
 		return nil
 	}
 	err := s.pauseWhenIdle(g)
-	g.releaseTables()
+	if s.timeUntilIdle() <= 0 { // Badger also rests between the flushes of a busy store
+		g.releaseTables()
+	}
 	return err
 }
 

@@ -159,7 +159,7 @@ func (p *Planner) readyFrom(r *store.Reader, e task) int64 {
 	if x.GetAttempts() == 0 && !x.GetNotAhead() && x.GetGroup() == "" {
 		return minTime
 	}
-	return p.endOfJitter(e, x)
+	return p.endOfJitter(r, e, x)
 }
 
 // earliestCommitTime returns from when on the command for a due entry may be committed. Most are

@@ -14,6 +14,9 @@ const (
 	manyTimes = 10
 	// A run does not wait if its schedule or its deadline leaves it less than shareSlack.
 	shareSlack = int64(time.Second)
+	// Nor does a run of a rare schedule, such as a bill, because an edit or a stop could overtake it. This is the
+	// rank.period of an hour.
+	sharePeriodMax = 12
 )
 
 // density counts the times at which groups start, for each second within the horizon.
@@ -51,7 +54,7 @@ func (d *density) commitTime(at int64) int64 {
 func (p *Planner) lineUpShared(t task, def *store.Definition) bool {
 	deadline := def.GetStartDeadline()
 	hasSlack := t.rank.period > 0 && (deadline == 0 || deadline >= shareSlack)
-	if !p.cfg.SharesEntries || !isGroupTick(t.DueEntry) || !hasSlack {
+	if !p.cfg.SharesEntries || !isGroupTick(t.DueEntry) || !hasSlack || t.rank.period > sharePeriodMax {
 		return false
 	}
 	from := p.density.commitTime(t.At)
@@ -62,9 +65,13 @@ func (p *Planner) lineUpShared(t task, def *store.Definition) bool {
 }
 
 // endOfJitter returns when to commit that an execution's wait is over. That of a group's jitter may share an entry.
-func (p *Planner) endOfJitter(e task, x *store.Execution) int64 {
+func (p *Planner) endOfJitter(r *store.Reader, e task, x *store.Execution) int64 {
 	hasSlack := x.GetDeadlineAt() == 0 || x.GetDeadlineAt() >= e.At+shareSlack
 	if !p.cfg.SharesEntries || x.GetGroup() == "" || x.GetAttempts() > 0 || !hasSlack {
+		return e.At
+	}
+	g, _ := r.GroupSchedule(e.Job, x.Group) // without it, the run does not wait
+	if g.GetState().GetNextDue() < e.At+shareSlack {
 		return e.At
 	}
 	return p.density.commitTime(e.At)

@@ -15,12 +15,12 @@ import (
 
 // monitoring is what a minute of checks for some customers has cost.
 type monitoring struct {
-	runs    int
-	entries uint64
-	latest  time.Duration // of the starts, after their due times
+	runs, leftOut int
+	entries       uint64
+	latest        time.Duration // of the starts, after their due times
 }
 
-func monitor(t *testing.T, job chronos.Job, customers int, scheduleOf func(customer int) chronos.Schedule) (m monitoring) {
+func monitor(t *testing.T, job chronos.Job, customers int, work time.Duration, scheduleOf func(customer int) chronos.Schedule) (m monitoring) {
 	deferOnFakeClock(t)
 	share := func(o *chronos.Options) { testhook.Of(o).ShareOnFakeClock = true }
 	rig.InMemoryWith(t, chronos.Options{}, share, func(r *rig.Node) {
@@ -33,7 +33,7 @@ func monitor(t *testing.T, job chronos.Job, customers int, scheduleOf func(custo
 			all.runs++
 			all.latest = max(all.latest, time.Since(x.Due))
 			mu.Unlock()
-			time.Sleep(time.Duration(20+customer%180) * time.Millisecond)
+			time.Sleep(time.Duration(1+customer%200) * work / 200)
 			return nil
 		})
 		for i := range customers {
@@ -44,9 +44,13 @@ func monitor(t *testing.T, job chronos.Job, customers int, scheduleOf func(custo
 		before := r.Status().AppliedIndex
 		time.Sleep(time.Minute)
 		mu.Lock()
-		defer mu.Unlock()
 		m = all
+		mu.Unlock()
 		m.entries = r.Status().AppliedIndex - before
+		for _, err := range r.Executions(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusSkipped, chronos.StatusMissed}}) {
+			r.Must(err)
+			m.leftOut++
+		}
 	})
 	return m
 }
@@ -72,11 +76,22 @@ func TestManyCustomersShareEntries(t *testing.T) {
 		{"jitter", chronos.Job{}, 600, func(int) chronos.Schedule { return chronos.Every(period).Jitter(25 * time.Second) }, 25*time.Second + deferral},
 		{"few", chronos.Job{}, 9, spread(5 * time.Second), 0},
 		{"one time", chronos.Job{}, 50, func(int) chronos.Schedule { return chronos.Every(period).Anchor(time.Now().Add(time.Millisecond)) }, 0},
+		{"daily", chronos.Job{}, 50, func(i int) chronos.Schedule {
+			return chronos.Every(24 * time.Hour).Anchor(time.Now().Add(time.Second + time.Duration(i)*time.Millisecond))
+		}, 0},
 		{"short deadline", chronos.Job{StartDeadline: 50 * time.Millisecond}, 50, spread(5 * time.Second), 0},
 	} {
-		m := monitor(t, c.job, c.customers, c.schedule)
-		if m.runs < c.customers || m.latest > c.latest || (c.latest > 0 && m.entries > uint64(m.runs)*6/10) {
+		m := monitor(t, c.job, c.customers, 200*time.Millisecond, c.schedule)
+		if m.runs < c.customers || m.leftOut > 0 || m.latest > c.latest || (c.latest > 0 && m.entries > uint64(m.runs)*6/10) {
 			t.Errorf("%s: %+v", c.name, m)
 		}
+	}
+}
+
+func TestJitterUpToTheNextDueTimeLosesNoRun(t *testing.T) {
+	t.Parallel()
+	whole := func(int) chronos.Schedule { return chronos.Every(4 * time.Second).Jitter(4 * time.Second) }
+	if m := monitor(t, chronos.Job{}, 60, time.Microsecond, whole); m.leftOut > 0 || m.runs < 14*60 {
+		t.Errorf("%+v", m)
 	}
 }
