@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -59,7 +60,7 @@ func noError(t *testing.T, err error) {
 // Each copy starts. It has all that was acknowledged before it began, or says up to when it has.
 func TestLiveCopies(t *testing.T) {
 	t.Parallel()
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(testseed.Seed(t), 2))
 	n := mustOpen(t, testConfig(t, t.TempDir()))
 	var acknowledged []time.Time
 	write := func() {
@@ -116,7 +117,9 @@ func TestTornCopies(t *testing.T) {
 		noError(t, sparse.CopyDir(dir, to))
 		return to
 	}
-	fill(t, n, 0, 20)
+	fill(t, n, 0, 1)
+	young := copyOf(n.cfg.Dir)
+	fill(t, n, 1, 20)
 	early := copyOf(n.cfg.Dir)
 	fill(t, n, 20, 30)
 	noError(t, n.Snapshot())
@@ -159,6 +162,7 @@ func TestTornCopies(t *testing.T) {
 		{"later state", []harm{take(late, "state"), take(late, watermarkName)}, 52, nil},
 		{"state before the snapshot", []harm{take(early, "state")}, 50, nil},
 		{"log before the snapshot", []harm{take(early, logName), noState}, 30, nil},
+		{"log within the root page", []harm{take(young, logName), noState, noSnapshot}, 1, nil},
 		{"only the log", []harm{noState, noSnapshot}, 50, nil},
 		{"torn entry that the state has", []harm{noEntry(35)}, 50, nil},
 		{"torn entry", []harm{noEntry(45)}, 45, []string{logName}},

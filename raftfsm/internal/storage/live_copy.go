@@ -52,32 +52,29 @@ func (r *recovery) mendCopy() error {
 		}
 	}
 	r.isCopy = true
-	if c.log == nil || !c.log.coversAfter(c.base.Index) || c.log.last < max(c.base.Index, c.mustReach) {
-		return diskError(c.replaceLog())
-	}
-	return diskError(errors.Join(c.dropTorn(), removeWatermark(r.cfg.Dir)))
+	return diskError(c.replaceLog())
 }
 
+// readLog reads the tree of raft.db. Bolt never gets that file: a tree that has pages of different moments can pass all
+// checks, and still make a later write panic.
 func (c *liveCopy) readLog() error {
-	logs, contents, err := openLog(c.r.cfg.Dir, c.r.cfg.NoSync)
-	var logID string
-	if err == nil {
-		defer logs.Close()
-		logID, _, err = logs.identity()
-	}
+	path := filepath.Join(c.r.cfg.Dir, logName)
+	contents, err := readLog(path)
 	if errors.Is(err, store.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	c.noteLogID(logID)
 	c.log = &contents.extent
-	if logs.watermark, err = newWatermark(c.r.cfg.Dir, logID, c.original.Node); err != nil {
+	w, err := newWatermark(c.r.cfg.Dir, c.original.LogID, c.original.Node)
+	if err != nil {
 		return err
 	}
-	c.mustReach = logs.watermark.lastEntryAtMost(logs.boltTxIDBeforeOpen)
-	return nil
+	defer w.close()
+	txID, err := newestTransaction(w.raftDB)
+	c.mustReach = w.lastEntryAtMost(txID)
+	return err
 }
 
 func (c *liveCopy) noteLogID(id string) { c.isMixed = c.isMixed || id != c.original.LogID }
@@ -167,7 +164,7 @@ func (c *liveCopy) replaceLog() error {
 	if err != nil {
 		return err
 	}
-	found, err := readTornLog(old, info.Size())
+	found, err := readTornLog(old, info.Size(), checksumsInTree(old.Name()))
 	if err != nil {
 		return err
 	}
@@ -175,6 +172,9 @@ func (c *liveCopy) replaceLog() error {
 	isWhole := c.log != nil && last >= max(c.log.last, c.mustReach, 1) && !c.hasLaterSnapshot(found)
 	if !isWhole && !c.baseHasJobs && !putsJob(found, first, last) {
 		return &DamageError{Path: c.r.cfg.Dir, Reason: reasonCopy + ", and no sound part of it has a job", Remedy: remedyCopy}
+	}
+	if isWhole { // later entries are only in free pages, and nobody misses them
+		last = max(c.log.last, c.mustReach, c.base.Index)
 	}
 	draft := &logDraft{
 		dir: c.r.cfg.Dir, logID: c.original.LogID, nodeID: c.original.Node, term: max(c.base.Term, found.entries[last].term),
@@ -200,7 +200,7 @@ func (c *liveCopy) replaceLog() error {
 // hasLaterSnapshot reports whether the base is a snapshot from long after the end of a sound log. A copy that is put over
 // its original finds such snapshots there.
 func (c *liveCopy) hasLaterSnapshot(found *tornLog) bool {
-	return slices.Contains(c.torn, disk.StateDir) && c.baseTime.Sub(found.writtenAt(c.log.last)) > 10*time.Minute
+	return c.base.Index > c.log.last && slices.Contains(c.torn, disk.StateDir) && c.baseTime.Sub(found.writtenAt(c.log.last)) > 10*time.Minute
 }
 
 // putsJob reports whether one of the entries from first to last stores a job.

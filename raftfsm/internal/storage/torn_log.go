@@ -19,6 +19,7 @@ type tornLog struct {
 	file    io.ReaderAt
 	decode  func([]byte) (*raft.Log, error)
 	entries map[uint64]foundEntry
+	inTree  map[uint64]uint32 // see checksumsInTree
 }
 
 type foundEntry struct {
@@ -33,9 +34,22 @@ type foundEntry struct {
 // leafMax is more than a leaf with the largest entries takes.
 const leafMax = 64 << 20
 
+// checksumsInTree returns the checksums of the entries that the tree of a raft.db leads to, up to its first tear. They
+// outrank what a killed write has left in free pages.
+func checksumsInTree(path string) map[uint64]uint32 {
+	sums := map[uint64]uint32{}
+	decode := newEntryDecoder()
+	_ = readBoltFile(path, func(_, value []byte) {
+		if l, err := decode(value); err == nil {
+			sums[l.Index] = logChecksum(l)
+		}
+	})
+	return sums
+}
+
 // readTornLog finds the entries in a file of the given size.
-func readTornLog(file io.ReaderAt, size int64) (*tornLog, error) {
-	t := &tornLog{file: file, decode: newEntryDecoder(), entries: map[uint64]foundEntry{}}
+func readTornLog(file io.ReaderAt, size int64, inTree map[uint64]uint32) (*tornLog, error) {
+	t := &tornLog{file: file, decode: newEntryDecoder(), entries: map[uint64]foundEntry{}, inTree: inTree}
 	pageSize := int64(os.Getpagesize())
 	if h, err := (&boltFile{f: file}).newestMeta(); err == nil {
 		pageSize = int64(h.pageSize)
@@ -54,19 +68,24 @@ func readTornLog(file io.ReaderAt, size int64) (*tornLog, error) {
 		if _, err := file.ReadAt(leaf, offset); err != nil {
 			return nil, err
 		}
-		id += int64(max(t.addLeaf(leaf, offset)-1, 0)) / pageSize // a payload may look like a page
+		id += int64(max(t.addLeaf(leaf, offset, false)-1, 0)) / pageSize // a payload may look like a page
 	}
 	return t, nil
 }
 
 // addLeaf notes the intact entries of a leaf at an offset of the file. It returns how many bytes at the start of the
 // leaf are known to be its own, because other pages may have replaced the rest.
-func (t *tornLog) addLeaf(leaf []byte, offset int64) (intact int) {
+func (t *tornLog) addLeaf(leaf []byte, offset int64, isInline bool) (intact int) {
 	_, count, _ := parsePageHeader(leaf) // 0 after an error
 	isTorn := false
 	for i := range count {
 		var l *raft.Log
 		_, value, err := boltItem(leaf, i, boltLeaf)
+		start := cap(leaf) - cap(value.data)
+		if value.bucket && !isInline && len(value.data) > boltPageHeader { // a short log is inside the root page
+			t.addLeaf(value.data[boltPageHeader:], offset+int64(start+boltPageHeader), true)
+			continue
+		}
 		if err == nil {
 			l, err = t.decode(value.data)
 		}
@@ -74,12 +93,13 @@ func (t *tornLog) addLeaf(leaf []byte, offset int64) (intact int) {
 			isTorn = true
 			continue
 		}
-		start := cap(leaf) - cap(value.data)
 		e := foundEntry{offset: offset + int64(start), size: len(value.data), checksum: logChecksum(l), term: l.Term, beginsTerm: l.Type == raft.LogNoop}
 		if other, found := t.entries[l.Index]; found {
 			e.disputed = other.disputed || other.checksum != e.checksum
 		}
-		t.entries[l.Index] = e
+		if sum, found := t.inTree[l.Index]; !found || sum == e.checksum {
+			t.entries[l.Index] = e
+		}
 		if !isTorn {
 			intact = start + e.size
 		}

@@ -2,15 +2,18 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/hashicorp/raft"
 )
 
 // FuzzTornLog: whatever is patched into a log's file, each entry that is found can be read, and is as it was written.
 func FuzzTornLog(f *testing.F) {
 	whole := writtenLog(f, filepath.Join(f.TempDir(), logName))
-	want, err := readTornLog(bytes.NewReader(whole), int64(len(whole)))
+	want, err := readTornLog(bytes.NewReader(whole), int64(len(whole)), nil)
 	if err != nil || len(want.entries) == 0 {
 		f.Fatal(want, err)
 	}
@@ -21,7 +24,7 @@ func FuzzTornLog(f *testing.F) {
 	f.Fuzz(func(t *testing.T, at uint32, patch []byte) {
 		content := bytes.Clone(whole)
 		copy(content[at%uint32(len(content)):], patch)
-		found, err := readTornLog(bytes.NewReader(content), int64(len(content)))
+		found, err := readTornLog(bytes.NewReader(content), int64(len(content)), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,6 +62,25 @@ func TestLastEntryAtMost(t *testing.T) {
 		}
 		if got := w.lastEntryAtMost(c.ofLog); got != c.want {
 			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}
+
+func TestTreeOutranksFreePages(t *testing.T) {
+	path := filepath.Join(t.TempDir(), logName)
+	writtenLog(t, path)
+	b, err := openBolt(path, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(b.StoreLog(withChecksum(&raft.Log{Index: 40, Term: 2, Type: raft.LogNoop})), b.Close()); err != nil {
+		t.Fatal(err)
+	}
+	content, _ := os.ReadFile(path)
+	for want, inTree := range map[uint64]map[uint64]uint32{39: nil, 40: checksumsInTree(path)} {
+		found, err := readTornLog(bytes.NewReader(content), int64(len(content)), inTree)
+		if _, last := found.around(Position{}); err != nil || last != want {
+			t.Errorf("up to %d, want %d: %v", last, want, err)
 		}
 	}
 }
