@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -31,14 +30,6 @@ var (
 	deterministic = proto.MarshalOptions{Deterministic: true}
 	measured      = proto.MarshalOptions{Deterministic: true, UseCachedSize: true} // right after Size
 )
-
-// Append encodes c as an element of Batch.Commands (field 1), and appends it to b. Concatenated
-// results are a valid Batch, so each caller can encode its own commands.
-func Append(b []byte, c *Command) ([]byte, error) {
-	b = protowire.AppendTag(b, 1, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(deterministic.Size(c)))
-	return measured.MarshalAppend(b, c)
-}
 
 // Seal makes a log entry from commands that Append has encoded. It adds a version and a checksum.
 func Seal(bodies ...[]byte) []byte {
@@ -95,9 +86,6 @@ func AboutJob(c *Command) bool {
 	body := m.WhichOneof(commandBody())
 	return body != nil && body.Message().Fields().ByName("job") != nil
 }
-
-// EncodeResult encodes the answer to a command, the same on every node.
-func EncodeResult(res *Result) ([]byte, error) { return deterministic.Marshal(res) }
 
 // DecodeResult reads an answer that EncodeResult has written.
 func DecodeResult(raw []byte) (*Result, error) {
