@@ -37,7 +37,7 @@ const (
 func splitIntoRequests(cmds []*Command) ([]*request, error) {
 	var out []*request
 	var cur *request
-	var buffer []byte
+	buffer := make([]byte, 0, 160) // enough for most commands without a payload
 	for i, c := range cmds {
 		if c == nil || c.Body == nil {
 			return nil, fmt.Errorf("command %d has no body", i)
@@ -51,6 +51,9 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 		if len(body) > command.MaxBytes || weight > command.MaxWeight {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
 				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxWeight)
+		}
+		if len(cmds) == 1 { // no other command needs the buffer, which saves a copy
+			return []*request{{done: make(chan answer, 1), body: body, commandCount: 1, weight: weight}}, nil
 		}
 		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxWeight {
 			expected := min(len(cmds)-i, command.MaxWeight/weight) * len(body) // if the next commands are like this one

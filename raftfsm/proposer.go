@@ -174,6 +174,11 @@ func (p *proposer) enqueue(r *request) error {
 		}
 	}
 	select {
+	case p.queue <- r: // usually there is room, and one channel costs less than three
+		return nil
+	default:
+	}
+	select {
 	case p.queue <- r:
 		return nil
 	case <-r.ctx.Done():
