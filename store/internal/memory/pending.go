@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/chronos-go/chronos/store/internal/record"
 )
@@ -28,6 +29,8 @@ type badgerState struct {
 	applied *record.Applied
 	users   int // guarded by Pending.mu
 	lastJob lastKey
+
+	recentJobs recentJobs
 }
 
 // Pending holds the commits that are not in Badger yet. The Raft log makes a commit durable, so a
@@ -38,6 +41,8 @@ type badgerState struct {
 type Pending struct {
 	openTables  func() *Tables
 	readApplied func(*Tables) (*record.Applied, error)
+
+	viewedLayers atomic.Int32 // how many the newest view has
 
 	mu              sync.Mutex
 	badgerState     *badgerState // nil until the first view
@@ -69,6 +74,8 @@ type View struct {
 // View returns the newest state for reading: Badger's tables, and above them the commits that are
 // not in Badger yet. Release it after use.
 func (p *Pending) View() (*View, error) {
+	// An allocation may have to help the garbage collector. Under the lock, commits and all readers would wait for that.
+	v := &View{from: p, layers: make([]*Layer, 0, p.viewedLayers.Load()+1)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.badgerState == nil {
@@ -79,7 +86,8 @@ func (p *Pending) View() (*View, error) {
 		p.badgerState = b
 	}
 	p.badgerState.users++
-	v := &View{from: p, badgerState: p.badgerState, Applied: p.badgerState.applied, layers: make([]*Layer, 0, len(p.awaitingFlush)+len(p.inFlush)+1)}
+	v.badgerState = p.badgerState
+	v.Applied = p.badgerState.applied
 	// Newest first. The oldest are the records that the last flush kept out of Badger (deferred).
 	for _, list := range [2][]*Layer{p.awaitingFlush, p.inFlush} {
 		for i := len(list) - 1; i >= 0; i-- {
@@ -89,6 +97,7 @@ func (p *Pending) View() (*View, error) {
 	if p.deferred != nil {
 		v.layers = append(v.layers, p.deferred)
 	}
+	p.viewedLayers.Store(int32(len(v.layers)))
 	if len(v.layers) > 0 {
 		v.Applied = v.layers[0].Applied
 	}
@@ -141,6 +150,9 @@ func (v *View) Get(key []byte) ([]byte, error) {
 		if c := l.find(key); c != nil {
 			return c.Value, nil
 		}
+	}
+	if isJob {
+		return v.readJob(key)
 	}
 	return v.readBadger(key)
 }

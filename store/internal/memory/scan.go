@@ -2,6 +2,7 @@ package memory
 
 import (
 	"bytes"
+	"sort"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
@@ -36,23 +37,26 @@ func (r *Run) drop() {
 // changesWithin returns the changes to records with a prefix, from start on in the direction of the
 // scan.
 func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
-	low := l.lowerBound(prefix)
-	high := len(l.Changes)
-	if end := PrefixEnd(prefix); end != nil {
-		high = l.lowerBound(end)
+	first := prefix
+	if !reverse && bytes.Compare(start, prefix) > 0 {
+		first = start
 	}
-	switch {
-	case start == nil:
-	case !reverse:
-		low = max(low, l.lowerBound(start))
-	default: // backwards, up to and including start
-		at := l.lowerBound(start)
-		if at < len(l.Changes) && bytes.Equal(l.Changes[at].Key, start) {
-			at++
+	from := l.Changes[l.lowerBound(first):]
+	isBeyond := func(i int) bool {
+		if i >= len(from) || !bytes.HasPrefix(from[i].Key, prefix) {
+			return true
 		}
-		high = min(high, at)
+		return reverse && start != nil && bytes.Compare(from[i].Key, start) > 0
 	}
-	return Run{l.Changes[low:max(low, high)], reverse}
+	// Most layers have few changes with the prefix, or none, so the search begins nearby.
+	low := 0
+	high := 0
+	for !isBeyond(high) {
+		low = high + 1
+		high = 4*high + 1
+	}
+	n := low + sort.Search(high-low, func(i int) bool { return isBeyond(low + i) })
+	return Run{from[:n], reverse}
 }
 
 // Scan reads changes in memory and records in Badger as one sequence. For each key the newest value
