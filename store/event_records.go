@@ -57,10 +57,7 @@ func AppendEvent(b []byte, last, ev *Event) []byte {
 // appendText appends text without the prefix that it shares with last. It writes the length of that
 // prefix, the length of the rest, and the rest.
 func appendText(b []byte, last, text string) []byte {
-	n := 0
-	for n < len(last) && n < len(text) && last[n] == text[n] {
-		n++
-	}
+	n := sharedLength([]byte(last), []byte(text))
 	b = binary.AppendUvarint(b, uint64(n))
 	b = binary.AppendUvarint(b, uint64(len(text)-n))
 	return append(b, text[n:]...)

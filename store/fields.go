@@ -53,7 +53,17 @@ const (
 // error if the record has passed its checksum, because decoding the whole record reports the same damage.
 func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte) bool) error {
 	for len(b) > 0 {
-		tag, size := protowire.ConsumeVarint(b) // faster than ConsumeTag
+		if len(b) >= 2 && b[0]&0x87 == 0 && b[1] < 0x80 { // most fields are integers, with a byte each for tag and value
+			if !fn(protowire.Number(b[0]>>3), uint64(b[1]), nil) {
+				return nil
+			}
+			b = b[2:]
+			continue
+		}
+		tag, size := uint64(b[0]), 1
+		if tag >= 0x80 {
+			tag, size = protowire.ConsumeVarint(b) // faster than ConsumeTag
+		}
 		if size < 0 {
 			return protowire.ParseError(size)
 		}

@@ -260,7 +260,9 @@ var timeText = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPaddin
 func ExecutionKey(due int64, origin Origin, suffix string) string {
 	var b [8]byte
 	binary.BigEndian.PutUint64(b[:], orderedTime(due))
-	return timeText.EncodeToString(b[:]) + "-" + originLetter(origin) + suffix
+	var text [13]byte
+	timeText.Encode(text[:], b[:])
+	return string(text[:]) + "-" + originLetter(origin) + suffix
 }
 
 // ScheduledKey returns the key of a scheduled execution. The generation tells apart jobs that reuse an

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"math/bits"
 	"slices"
 
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -82,13 +83,24 @@ func (s setID) pageKey(bound []byte) []byte {
 // appendEntry encodes an entry of a page: how many bytes it shares with the one before it, how many others
 // it has, and these.
 func appendEntry(page, previous, entry []byte) []byte {
-	shared := 0
-	for shared < len(previous) && shared < len(entry) && previous[shared] == entry[shared] {
-		shared++
-	}
+	shared := sharedLength(previous, entry)
 	page = binary.AppendUvarint(page, uint64(shared))
 	page = binary.AppendUvarint(page, uint64(len(entry)-shared))
 	return append(page, entry[shared:]...)
+}
+
+// sharedLength returns the length of the longest prefix that a and b share. It compares eight bytes at a time.
+func sharedLength(a, b []byte) (n int) {
+	most := min(len(a), len(b))
+	for ; n+8 <= most; n += 8 {
+		if differing := binary.LittleEndian.Uint64(a[n:n+8]) ^ binary.LittleEndian.Uint64(b[n:n+8]); differing != 0 {
+			return n + bits.TrailingZeros64(differing)/8
+		}
+	}
+	for n < most && a[n] == b[n] {
+		n++
+	}
+	return n
 }
 
 // entryList holds entries in one piece of memory.

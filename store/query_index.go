@@ -245,22 +245,41 @@ type jobConditions uint8
 func (cs jobConditions) has(c JobCondition) bool { return cs&(1<<c) != 0 }
 
 // conditionsOfSchedule returns the conditions that a stored schedule, which may be nil, gives its job.
-func conditionsOfSchedule(value []byte) (cs jobConditions) {
+func conditionsOfSchedule(value []byte) jobConditions { return indexedScheduleOf(value).conditions }
+
+// indexedSchedule is what the indexes need of a schedule state.
+type indexedSchedule struct {
+	conditions jobConditions
+	packedTick int64 // the next due time if NextDueIsPacked is set, or else 0
+}
+
+// indexedScheduleOf reads a record of schedule/, which may be nil.
+func indexedScheduleOf(value []byte) indexedSchedule {
 	if value == nil {
-		return 0
+		return indexedSchedule{}
 	}
-	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, _ uint64, _ []byte) bool { // a field that is 0 is not stored
+	return indexedScheduleIn(value[codec.EnvelopeSize:])
+}
+
+// indexedScheduleIn reads an encoded Schedule.
+func indexedScheduleIn(state []byte) (s indexedSchedule) {
+	var nextDue int64
+	_ = eachField(state, func(num protowire.Number, n uint64, _ []byte) bool { // a field that is 0 is not stored
 		switch num {
+		case scheduleNextDue:
+			nextDue = int64(n)
+		case schedulePacked:
+			s.packedTick = nextDue
 		case scheduleFailures:
-			cs |= 1 << JobFailing
+			s.conditions |= 1 << JobFailing
 		case schedulePaused:
-			cs |= 1 << JobPaused
+			s.conditions |= 1 << JobPaused
 		case scheduleActive, scheduleBuffer, scheduleQueued, scheduleGrouped:
-			cs |= 1 << JobActive
+			s.conditions |= 1 << JobActive
 		}
-		return num < scheduleGrouped
+		return true
 	})
-	return cs
+	return s
 }
 
 // conditionsOfJob returns the conditions of a stored job, which may be nil, whose schedule has ofSchedule.

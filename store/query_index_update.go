@@ -110,10 +110,12 @@ func (p *indexPass) run() (err error) {
 			p.changeKind(c, n.before)
 			err = p.job(c)
 		case prefixGroupSchedules:
-			p.changeTick(c, n.before)
+			p.changeTick(c, packedTickOf(c.key(), n.before), packedTickOf(c.key(), c.value))
 		case prefixSchedule:
-			p.changeTick(c, n.before)
-			err = p.schedule(c, n.before)
+			was := indexedScheduleOf(n.before)
+			is := indexedScheduleOf(c.value)
+			p.changeTick(c, was.packedTick, is.packedTick)
+			err = p.schedule(c, was.conditions, is.conditions)
 		}
 		if err != nil {
 			break
@@ -185,9 +187,7 @@ func (p *indexPass) changeNames(key []byte, was, is *indexedExecution) error {
 }
 
 // schedule follows the change of a job's schedule state.
-func (p *indexPass) schedule(schedule *cachedRecord, before []byte) error {
-	was := conditionsOfSchedule(before)
-	is := conditionsOfSchedule(schedule.value)
+func (p *indexPass) schedule(schedule *cachedRecord, was, is jobConditions) error {
 	hasNoIndex := p.was == nil && p.is == nil
 	if was == is || hasNoIndex {
 		return nil

@@ -20,7 +20,7 @@ import (
 
 // packedTickOf returns the next due time in a record of schedule/ or groupschedules/. It returns 0 if value is nil, or
 // if NextDueIsPacked is not set.
-func packedTickOf(key, value []byte) (packed int64) {
+func packedTickOf(key, value []byte) int64 {
 	if value == nil {
 		return 0
 	}
@@ -31,17 +31,7 @@ func packedTickOf(key, value []byte) (packed int64) {
 			return num != groupScheduleState
 		})
 	}
-	var at int64
-	_ = eachField(state, func(num protowire.Number, n uint64, _ []byte) bool { // a field that is 0 is not stored
-		switch num {
-		case scheduleNextDue:
-			at = int64(n)
-		case schedulePacked:
-			packed = at
-		}
-		return num < scheduleNextDue || at != 0
-	})
-	return packed
+	return indexedScheduleIn(state).packedTick
 }
 
 // appendTickEntry appends {due time}{SeriesID}, an entry of setTicks.
@@ -63,7 +53,7 @@ func boundWithoutGroup(set setID, entry []byte) (bound []byte, hadGroup bool) {
 }
 
 // changeTick updates setTicks for a change of a schedule's next due time.
-func (p *indexPass) changeTick(schedule *cachedRecord, before []byte) {
+func (p *indexPass) changeTick(schedule *cachedRecord, was, is int64) {
 	change := func(at int64, add bool) {
 		if at != 0 {
 			start := len(p.text)
@@ -71,7 +61,7 @@ func (p *indexPass) changeTick(schedule *cachedRecord, before []byte) {
 			p.changes[setTicks] = append(p.changes[setTicks], setChange{p.text[start:], add})
 		}
 	}
-	if was, is := packedTickOf(schedule.key(), before), packedTickOf(schedule.key(), schedule.value); was != is {
+	if was != is {
 		change(was, false)
 		change(is, true)
 	}
