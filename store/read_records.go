@@ -31,8 +31,11 @@ func (r records) tempKey(prefix, job, exec string) []byte {
 }
 
 // tempJobKey is tempKey for the key {prefix}{job}.
-func (t *Tx) tempJobKey(prefix, job string) []byte {
-	return append(append(t.keyBuffer, prefix...), job...)
+func (r records) tempJobKey(prefix, job string) []byte {
+	if r.keyBuffer == nil {
+		return []byte(prefix + job)
+	}
+	return append(append(r.keyBuffer, prefix...), job...)
 }
 
 // read returns the decoded record at key, nil if there is none.
@@ -45,14 +48,16 @@ func read[R any, M interface {
 		return nil, err
 	}
 	m := M(new(R))
-	if err := codec.Decode(key, value[codec.EnvelopeSize:], m); err != nil {
+	if err := codec.Merge(key, value[codec.EnvelopeSize:], m); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
 // Job reads jobs/{id}.
-func (r records) Job(id string) (*Job, error) { return read[Job](r.src, jobKey(id)) }
+func (r records) Job(id string) (*Job, error) {
+	return read[Job](r.src, r.tempJobKey(prefixJobs, id))
+}
 
 // Version reads versions/{job}/{version}. Version 1 may have no record yet; see StoreFirstVersion.
 func (r records) Version(job string, n uint64) (*Version, error) {
@@ -75,7 +80,7 @@ func (r records) uneditedVersion(job string) (*Version, error) {
 
 // Schedule reads schedule/{job}.
 func (r records) Schedule(job string) (*Schedule, error) {
-	return read[Schedule](r.src, scheduleKey(job))
+	return read[Schedule](r.src, r.tempJobKey(prefixSchedule, job))
 }
 
 // Execution reads executions/{job}/{exec}.

@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -124,8 +122,8 @@ func (t *Tx) Job(id string) (*Job, error) {
 		return nil, err
 	}
 	if c.decodedJob == nil {
-		j := &Job{}
-		if err := codec.Decode(key, c.value[codec.EnvelopeSize:], j); err != nil {
+		j, err := t.cache.jobs.decode(key, c.value[codec.EnvelopeSize:])
+		if err != nil {
 			return nil, err
 		}
 		t.cache.change(c, c.value, j) // same value; keeps the decoded job for the next read
@@ -138,13 +136,17 @@ func (t *Tx) Job(id string) (*Job, error) {
 func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
 	key := t.tempJobKey(prefixSchedule, job)
 	c, err := t.cachedRecord(key)
-	if err != nil {
+	if err != nil || c.value == nil {
 		return nil, err
 	}
-	if decoded, ok := t.cache.takeDecodedSchedule(c); ok { // saves decoding it again
-		return decoded, nil
+	s, isCurrent := t.cache.schedules.take(c)
+	if isCurrent {
+		return s, nil
 	}
-	return read[Schedule](t, key)
+	if err := codec.Decode(key, c.value[codec.EnvelopeSize:], s); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // value returns an encoded record as this transaction sees it, nil if there is none.
@@ -367,8 +369,8 @@ func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown 
 	next.Records = last.Records
 	out = make([]memory.Change, 0, t.dirtyRecords)
 	// A segment holds the keys with one prefix, such as "jobs/", so this order sorts all keys.
-	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
-		for _, c := range t.cache.segments[name].dirtyByKey() {
+	for _, s := range t.cache.inOrder {
+		for _, c := range s.dirtyByKey() {
 			if c.changed() {
 				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil, SizeBefore: c.committedSize()})
 				addToDigest(c, next)

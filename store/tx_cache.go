@@ -99,31 +99,16 @@ type segment struct {
 // not used between two rotations. Executions that have ended are dropped at once.
 type txCache struct {
 	segments   map[string]*segment
+	inOrder    []*segment    // by name; each commit goes through them
 	byLetter   [256]*segment // for each first letter the segment used last, which is faster than the map
 	last       *cachedRecord // found or added last, because several calls in a row are often about one record
 	rotateSize int           // the size above which a segment with one share rotates
 	undo       []undoEntry
-	resting    []DueEntry      // the next due times of the jobs that Tx.EvictJob has named
-	schedule   decodedSchedule // see Tx.ReuseSchedule
+	resting    []DueEntry // the next due times of the jobs that Tx.EvictJob has named
+	schedules  decodedSchedules
+	jobs       jobDecoder
 	index      indexUpdate
 	floors     map[string]*floors // by kind of record; the map itself never changes
-}
-
-// decodedSchedule is the current value of a record in decoded form.
-type decodedSchedule struct {
-	decodedFrom *cachedRecord
-	record      *Schedule
-}
-
-// takeDecodedSchedule returns the decoded form of c, if the cache has it. The cache then forgets that
-// form, because the caller may change it.
-func (tc *txCache) takeDecodedSchedule(c *cachedRecord) (*Schedule, bool) {
-	decoded := tc.schedule
-	if decoded.decodedFrom != c {
-		return nil, false
-	}
-	tc.schedule = decodedSchedule{}
-	return decoded.record, true
 }
 
 // A segment rotates at these sizes times its shares, and so holds about twice as much.
@@ -163,6 +148,8 @@ func (tc *txCache) segment(key []byte) *segment {
 		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks, feedsIndex: feedsQueryIndex(string(name))}
 		s.shares = max(1, cacheShares[s.name])
 		tc.segments[s.name] = s
+		tc.inOrder = append(tc.inOrder, s)
+		slices.SortFunc(tc.inOrder, func(a, b *segment) int { return strings.Compare(a.name, b.name) })
 		s.floors = tc.floors[s.name]
 	}
 	tc.byLetter[letter] = s
@@ -193,6 +180,7 @@ var spareRecords = sync.Pool{New: func() any { return new(cachedRecord) }}
 
 // drop removes a record at the end of a transaction, when nothing refers to it any more.
 func (tc *txCache) drop(c *cachedRecord) {
+	tc.schedules.outdate(c)
 	c.segment.records.remove(c)
 	c.segment.size -= c.cost()
 	*c = cachedRecord{}
@@ -214,10 +202,9 @@ func (tc *txCache) remember(key, value []byte) *cachedRecord {
 func (tc *txCache) end(committed bool) {
 	tc.clearUndo()
 	tc.index.forget()
-	// Shortcuts to records that may now be reverted or dropped.
-	tc.last = nil
-	tc.schedule = decodedSchedule{}
-	for _, s := range tc.segments { // one for each kind of record; two lists hold what was written
+	tc.last = nil // it may be dropped
+	tc.schedules.limitMemory()
+	for _, s := range tc.inOrder { // one for each kind of record; two lists hold what was written
 		tc.endWrites(s, s.dirtySorted, committed)
 		tc.endWrites(s, s.dirtyUnsorted, committed)
 		s.dirtySorted = s.dirtySorted[:0]
@@ -271,7 +258,7 @@ func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites boo
 // rotate limits the size of the cache: each full segment drops the records that were not used since its last
 // rotation.
 func (tc *txCache) rotate() {
-	for _, s := range tc.segments {
+	for _, s := range tc.inOrder {
 		if s.size > tc.rotateSize*s.shares {
 			s.size = 0
 			s.records.rotate()
@@ -282,9 +269,7 @@ func (tc *txCache) rotate() {
 // change sets the value of a cached record in this transaction. job is the decoded value, or nil. A
 // schedule that was decoded from the previous value is dropped.
 func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
-	if tc.schedule.decodedFrom == c {
-		tc.schedule = decodedSchedule{}
-	}
+	tc.schedules.outdate(c)
 	if f := c.segment.floors; f != nil && c.value == nil && value != nil {
 		f.lower(c)
 	}
@@ -337,7 +322,7 @@ func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cachedRecord {
 			all = s.dirtyByKey()
 		}
 	} else { // the prefix covers several segments, which is rare
-		for _, s := range tc.segments {
+		for _, s := range tc.inOrder {
 			all = append(all, s.dirtyByKey()...)
 		}
 		slices.SortFunc(all, byKey)

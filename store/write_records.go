@@ -48,11 +48,14 @@ func (t *Tx) PutSchedule(job string, s *Schedule) error {
 }
 
 // ReuseSchedule caches s, which the caller has just written with PutSchedule, so that the next
-// TakeSchedule of this job need not decode it. The cache holds one such record. The caller must
+// TakeSchedule of this job need not decode it. The cache holds a few such records. The caller must
 // not use s afterwards.
 func (t *Tx) ReuseSchedule(job string, s *Schedule) {
-	if t.endErr == nil {
-		t.cache.schedule = decodedSchedule{t.cache.find(t.tempJobKey(prefixSchedule, job)), s}
+	if t.endErr != nil {
+		return
+	}
+	if c := t.cache.find(t.tempJobKey(prefixSchedule, job)); c != nil {
+		t.cache.schedules.keep(c, s)
 	}
 }
 

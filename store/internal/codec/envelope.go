@@ -99,6 +99,11 @@ func Unseal(key, value []byte) ([]byte, error) {
 // Decode decodes a payload that Unseal has returned.
 func Decode(key, payload []byte, into Message) error {
 	into.Reset()
+	return Merge(key, payload, into)
+}
+
+// Merge is Decode without clearing the record first, which a new one does not need.
+func Merge(key, payload []byte, into Message) error {
 	if err := into.UnmarshalVT(payload); err != nil {
 		return damage.Errorf("record %q: %w", key, err)
 	}
