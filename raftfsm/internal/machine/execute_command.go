@@ -67,7 +67,7 @@ func newAnswers() answers { return answers{byID: map[[16]byte][]byte{}} }
 
 // add remembers the answers to the commands of the log entry at index.
 func (a *answers) add(index uint64, rec *store.Answers) {
-	e := answered{index: index}
+	e := answered{index: index, ids: make([][16]byte, 0, len(rec.Answers))}
 	for _, one := range rec.Answers {
 		id := [16]byte(one.Command)
 		a.byID[id] = one.Result
@@ -173,6 +173,7 @@ func recordTooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
 // carryOutOrReject carries out a command. If a record would become too large by it, the command
 // changes nothing, and its answer is that it was rejected.
 func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
+	e.journal = e.journal[:0] // no undo reaches an earlier command
 	before := e.savepoint()
 	defer e.tx.releaseSavepoints()
 	res, err := e.carryOut(c)
@@ -226,7 +227,9 @@ func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Exe
 		return err
 	}
 	e.undo(before)
-	restore()
+	if err := restore(); err != nil {
+		return err
+	}
 	return e.waitForReadyTime(job, exec, x, e.retryTime(x))
 }
 

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -45,7 +44,12 @@ func (e *entry) saveGroupSchedules(job *jobState) error {
 	if len(job.groupSchedules) == 0 {
 		return nil
 	}
-	for _, group := range slices.Sorted(maps.Keys(job.groupSchedules)) {
+	groups := make([]string, 0, 1) // most commands load one, which then needs no allocation
+	for group := range job.groupSchedules {
+		groups = append(groups, group)
+	}
+	slices.Sort(groups)
+	for _, group := range groups {
 		if err := e.saveGroupSchedule(job, group, job.groupSchedules[group]); err != nil {
 			return err
 		}

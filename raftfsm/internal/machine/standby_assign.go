@@ -114,8 +114,8 @@ func (e *entry) slotsForStandby(job *jobState, node string) (int64, error) {
 	}
 	var slots, ofKey int64
 	var newest string
-	attempts := e.m.attempts[job.id]
-	for exec, a := range attempts {
+	var newestToken uint64
+	for exec, a := range e.m.attempts[job.id] {
 		hasSlot := !a.listing.GetStandby() && a.listing.GetSlot() == def.ConcurrencyKey
 		if hasSlot {
 			ofKey++
@@ -129,7 +129,8 @@ func (e *entry) slotsForStandby(job *jobState, node string) (int64, error) {
 		case !a.listing.Standby: // an edit has changed the key
 			return 0, nil
 		}
-		if a.node == node && a.listing.Token > attempts[newest].listing.GetToken() {
+		if a.node == node && a.listing.Token > newestToken {
+			newestToken = a.listing.Token
 			newest = exec
 		}
 	}

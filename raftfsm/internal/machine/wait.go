@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -407,7 +405,10 @@ func (e *entry) stopWaitingForTime(job *jobState, exec string, x *store.Executio
 func (job *jobState) takeBuffer() (waiting []string) {
 	waiting = job.state.Buffer
 	job.state.Buffer = nil
-	job.takenFromBuffer = map[string]bool{}
+	job.takenFromBuffer = nil
+	if len(waiting) > 0 {
+		job.takenFromBuffer = map[string]bool{}
+	}
 	for _, exec := range waiting {
 		job.takenFromBuffer[exec] = true // so that countOverlapping does not take it for an active one
 	}
@@ -569,9 +570,9 @@ func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) e
 
 // copyForUndo returns a function that sets x and the counts of its job back to what they are now. Call it before x
 // enters a state, because a savepoint does not cover them.
-func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
+func copyForUndo(job *jobState, x *store.Execution) (restore func() error) {
 	st := job.state
-	old := proto.CloneOf(x)
+	old, err := x.MarshalVT() // several times as fast as a clone, and much smaller
 	active := st.Active
 	grouped := st.ActiveGrouped
 	queued := st.Queued
@@ -580,7 +581,10 @@ func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
 	successUpTo := st.QueuedSuccessUpTo
 	lastNode := st.LastNode
 	pastLimit := st.PastLimit
-	return func() {
+	return func() error {
+		if err != nil {
+			return err
+		}
 		st.Active = active
 		st.ActiveGrouped = grouped
 		st.Queued = queued
@@ -589,7 +593,7 @@ func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
 		st.QueuedSuccessUpTo = successUpTo
 		st.LastNode = lastNode
 		st.PastLimit = pastLimit
-		proto.Reset(x)
-		proto.Merge(x, old)
+		x.Reset()
+		return x.UnmarshalVT(old)
 	}
 }
