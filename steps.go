@@ -472,6 +472,9 @@ func (e *suspension) Unwrap() error { return ErrSleeping }
 // afterSteps returns the result of an attempt whose handler has returned err.
 func (c *handlerCall) afterSteps(err error) error {
 	stop := c.steps.stopWith(nil)
+	if stop == nil { // saves the allocation for errors.As
+		return err
+	}
 	var later *suspension
 	switch {
 	case !errors.As(stop, &later):

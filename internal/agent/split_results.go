@@ -57,7 +57,7 @@ func splitByJob(batch []*raftfsm.Command) [][]*raftfsm.Command {
 	if len(parts) < 2 || slices.ContainsFunc(batch, isOtherCommand) {
 		return [][]*raftfsm.Command{batch}
 	}
-	resultsOf := map[string]int{}
+	resultsOf := make(map[string]int, len(batch))
 	for _, c := range batch {
 		resultsOf[c.GetFinish().Job]++
 	}

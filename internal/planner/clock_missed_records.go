@@ -123,20 +123,21 @@ func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Sch
 	}
 	// A backfill's runs may start from Command.Now on. Use the latest start time, so that none is early.
 	startAt := now
-	body := &raftfsm.Backfill{Job: fire.Job, Id: clockBackfillID}
+	var due []int64
 	for _, run := range fire.Runs {
 		needed, err := needsBackfill(r, st, fire, run.Due)
 		if err != nil {
 			return nil, err
 		}
 		if needed {
-			body.Due = append(body.Due, run.Due)
+			due = append(due, run.Due)
 			startAt = max(startAt, run.StartAt)
 		}
 	}
-	if len(body.Due) == 0 {
+	if len(due) == 0 {
 		return nil, nil
 	}
+	body := &raftfsm.Backfill{Job: fire.Job, Id: clockBackfillID, Due: due}
 	return &raftfsm.Command{Now: startAt, Actor: plannerActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
 }
 
