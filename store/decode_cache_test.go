@@ -17,6 +17,7 @@ func TestTakenSchedulesMatchTheirRecords(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 400 {
 		tx := s.Begin()
+		defer tx.Discard() // after a failure, Close would wait for it
 		for range 20 {
 			job := fmt.Sprint(random.IntN(200))
 			mark := tx.Mark()
