@@ -134,7 +134,7 @@ func TestSharedLength(t *testing.T) {
 	text := []byte("abcdefghijklmnopqrstuvwxyz")
 	for want := range len(text) {
 		other := slices.Clone(text)
-		other[want] ^= 0x80
+		other[want] ^= 1 << (want % 7)
 		for _, b := range [][]byte{other, other[:want+1], other[:want]} {
 			if got := sharedLength(text, b); got != want || sharedLength(b, text) != want {
 				t.Errorf("%q shares %d bytes, want %d", b, got, want)
