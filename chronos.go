@@ -211,7 +211,8 @@ func (o Options) withDefaults() (Options, error) {
 		o.Logger = slog.Default()
 	}
 	if found := disk.Locate(o.Dir); found != o.Dir {
-		o.Logger.Info("chronos: using the files in the parent of the directory", "path", found)
+		o.Logger.Warn("chronos: using the files in the parent of the directory", "path", found,
+			"advice", "back up that parent, or move the files; see https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#files-in-the-data-directory")
 		o.Dir = found
 	}
 	return o, nil

@@ -24,7 +24,7 @@ func (r *reports) sync(ctx context.Context) error {
 		return err
 	}
 	for stored, err := range r.job.Schedules(ctx, "") {
-		if err == nil && users[stored.Group] == "" {
+		if _, exists := users[stored.Group]; err == nil && !exists {
 			err = r.job.Unschedule(ctx, stored.Group)
 		}
 		if err != nil {
@@ -42,7 +42,8 @@ func (r *reports) sync(ctx context.Context) error {
 // One process keeps its users' schedules equal to a table. Call sync after each commit to the table, and at each start
 // before Run, which repairs a crash between a commit and its sync. If sync fails, call it again.
 //
-// Validate a schedule before you save it in the table, because ScheduleAll stores nothing if one is invalid.
+// Validate a schedule before you save it in the table, and leave users without one out of the query. ScheduleAll stores
+// nothing if one is invalid.
 func Example_users() {
 	ctx := context.Background()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir

@@ -26,7 +26,7 @@ var copies = flag.Int("copies", 30, "copies that TestCopies makes with each tool
 // copyCommands copy the current directory to $TO. $SLOW stands before the program that reads it.
 var copyCommands = map[string]string{
 	"cp":    `$SLOW cp -a . "$TO"`,
-	"tar":   `$SLOW tar -cf - . | tar -C "$TO" -xf -`,
+	"tar":   `$SLOW tar -b 128 -cf - . | tar -C "$TO" -xf -`,
 	"rsync": `$SLOW rsync -a ./ "$TO"`,
 	"zip":   `$SLOW zip -qr "$TO.zip" .; unzip -q "$TO.zip" -d "$TO"; rm "$TO.zip"`,
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -41,6 +42,9 @@ func (c config) enqueue(ctx context.Context, job, key string, payload any) error
 
 // enqueueInDir calls neither Define nor Run, so it changes no job and runs none.
 func (c config) enqueueInDir(ctx context.Context, job string, req chronos.TriggerRequest) error {
+	if _, err := os.Stat(c.options.Dir); err != nil { // New would create a mistyped directory
+		return err
+	}
 	options := c.options
 	options.LockTimeout = -1 // ErrLocked at once
 	s, err := chronos.NewContext(ctx, options)
