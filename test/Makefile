@@ -55,12 +55,14 @@ fulldisk: # a volume that fills up, and the cleanup on it
 fulldisk-ci:
 	$(MAKE) fulldisk FILLS=1
 
+# Only the children have 32 bits, because their parent keeps images of whole disks in memory.
+build-child = child=$$(mktemp) && trap "rm $$child" EXIT && CGO_ENABLED=0 GOARCH=$(1) $(GO) test -c -o $$child ./faults
+
 .PHONY: faults-386 faults-arm
 faults-386: # kills and power cuts on 32 bits
-	CGO_ENABLED=0 GOARCH=386 $(MAKE) crash powercut
+	$(call build-child,386) && $(FAULTS) -child $$child -run 'TestKill|TestPowerCut' -cycles $(CYCLES) -cuts $(CUTS) $(IN_CROWD)
 faults-arm: # a few of them in qemu-user, which is too slow for crowds
-	CGO_ENABLED=0 GOARCH=arm $(GO) test -exec qemu-arm ./faults -count=1 -timeout 1h -v -seed $(SEED) -emulator qemu-arm \
-		-run '^(TestKill|TestPowerCut)$$' -cycles 10 -cuts 5
+	$(call build-child,arm) && $(FAULTS) -child "qemu-arm $$child" -run '^(TestKill|TestPowerCut)$$' -cycles 10 -cuts 5
 
 COPIES ?= 30
 .PHONY: copies

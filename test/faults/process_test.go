@@ -33,7 +33,7 @@ var (
 	seed    = flag.Uint64("seed", 0, "of the random choices; 0 takes CHRONOS_TEST_SEED, or 1")
 	keep    = flag.String("keep", "", "directory for what a failed test leaves behind")
 
-	emulator = flag.String("emulator", "", "program that runs the child processes, such as qemu-arm")
+	childCommand = flag.String("child", "", "command that runs another build of these tests, for the child processes")
 )
 
 func TestMain(m *testing.M) {
@@ -110,7 +110,10 @@ func start(t *testing.T, cfg childConfig) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := append(strings.Fields(*emulator), os.Args[0])
+	command := os.Args[:1]
+	if *childCommand != "" {
+		command = strings.Fields(*childCommand)
+	}
 	p := &process{t: t, cmd: exec.Command(command[0], command[1:]...), lines: make(chan string, 16), done: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), childEnv+"="+string(text), "GOTRACEBACK=all")
 	p.cmd.Stderr = &p.stderr
