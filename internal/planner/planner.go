@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -68,6 +69,7 @@ type Planner struct {
 	clock          *clock
 	slots          slotCheck
 	wake           chan struct{}
+	sharesWakeUps  bool // with the node's other checks; on a fake clock they cost nothing
 	diskFull       bool // the disk was full in the newest pass
 	stateFull      bool // likewise Config.StateFull
 }
@@ -77,6 +79,7 @@ func New(cfg Config) *Planner {
 	p := &Planner{cfg: cfg, indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
 	p.janitor = newJanitor(cfg, p.Behind)
 	p.slots.changed = make(chan struct{}, 1)
+	p.sharesWakeUps = !fakeclock.InUse()
 	p.overload.Patience = overloadPatience
 	p.agenda.reset()
 	p.firstDueFinder.reset()
@@ -189,7 +192,7 @@ func (p *Planner) idleTime() time.Duration {
 	wakeAt := p.agenda.wakeAt(int64(p.cfg.LookAhead))
 	now := p.now()
 	longest := sleepMax
-	if wakeAt > now+sleepMax {
+	if wakeAt > now+sleepMax && p.sharesWakeUps {
 		longest = int64(grid.Until(time.Duration(sleepMax)))
 	}
 	if p.cfg.SimulatedClock {
