@@ -18,12 +18,12 @@ func CheckMappings(dir string) error { return checkMappings(dir, unix.Mmap) }
 func checkMappings(dir string, mmap func(fd int, offset int64, length, prot, flags int) ([]byte, error)) error {
 	f, err := os.OpenFile(filepath.Join(dir, probePrefix+"0"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil //nolint:nilerr // see CheckMappings
+		return nil
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
 	if f.Truncate(1) != nil {
-		return nil //nolint:nilerr // see CheckMappings
+		return nil
 	}
 	page, err := mmap(int(f.Fd()), 0, 1, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	switch {

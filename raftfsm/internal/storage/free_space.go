@@ -205,6 +205,6 @@ func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 		mayWrite: func() error { return nil },
 		replace:  func(_ string, rename func() error) error { return rename() },
 	}
-	defer disk.Remove(w.draft.path())
+	defer func() { _ = disk.Remove(w.draft.path()) }()
 	return w.run(context.Background())
 }
