@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,4 +42,20 @@ func TestSingleNodeShrinksInRounds(t *testing.T) {
 			t.Errorf("an idle node has replaced %v by %v", listed, now)
 		}
 	})
+}
+
+func TestRenewalDropsTheGarbageOfASmallState(t *testing.T) {
+	t.Parallel()
+	n := mustOpen(t, testConfig(t, t.TempDir()))
+	for i := range uint64(20) { // each version of the session replaces the last
+		open := &Open{Node: "a", Incarnation: i + 1, Addr: strings.Repeat("x", 30_000)}
+		_, err := n.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: open}}})
+		noError(t, err)
+		flushState(t, n)
+	}
+	before := n.dir.Measure()
+	noError(t, n.copyAlone(func() error { return n.renewFiles(t.Context()) }))
+	if after := n.dir.Measure(); after.State+after.Memtable > before.Memtable/4 {
+		t.Errorf("before: %+v; after: %+v", before, after)
+	}
 }

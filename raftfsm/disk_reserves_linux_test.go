@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"strconv"
 	"sync/atomic"
 	"testing"
 
@@ -31,5 +32,22 @@ func TestSmallReserveOnAFullDisk(t *testing.T) {
 	}
 	if left, _ := n.logs.ReservedBytes(40 << 20); left != 16<<20 {
 		t.Errorf("with some free space, %d bytes are left", left)
+	}
+}
+
+func TestStartDoesNotReadManyJobs(t *testing.T) {
+	t.Parallel()
+	n := mustOpen(t, Config{InMemory: true})
+	var puts []*Command
+	for i := range 1001 {
+		puts = append(puts, put(strconv.Itoa(i)))
+	}
+	for step, cmds := range [][]*Command{puts[1:], puts[:1]} {
+		_, err := n.Propose(t.Context(), cmds)
+		noError(t, err)
+		n.findJobsForFullDisk()
+		if got := n.space.needsReserves.Load(); got != (step == 1) {
+			t.Errorf("with %d jobs: %v", 1000+step, got)
+		}
 	}
 }

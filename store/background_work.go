@@ -86,7 +86,7 @@ func (s *Store) pauseWhenIdle(g *generation) error {
 		return nil
 	}
 	// Pausing may write one small record, so Badger's log file must have its disk space.
-	if hasDiskSpace := !g.onDisk() || g.logSpace.retryAllocation() == nil; !hasDiskSpace {
+	if g.onDisk() && g.logSpace.retryAllocation() != nil {
 		return nil
 	}
 	if err := s.pauseLocked(g); err != nil {

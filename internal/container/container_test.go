@@ -1,6 +1,7 @@
 package container
 
 import (
+	"log/slog"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -102,16 +103,15 @@ func TestLimitFollowsCollections(t *testing.T) {
 	withDefaultCollector(t)
 	heap := make([]byte, 100<<20)
 	defer runtime.KeepAlive(heap)
-	l := newHeapLimit(150 << 20)
-	l.lowest = unlimited
-	l.since = time.Now().Add(50*time.Millisecond - peakLasts)
+	defer func(read func() int64) { memory = read }(memory)
+	memory = func() int64 { return 150 << 20 }
 	runtime.GC()
-	l.followCollections()
+	LimitHeap(slog.New(slog.DiscardHandler))
 	for range 1000 {
-		if runtime.GC(); currentLimit() >= 150<<20 {
+		if runtime.GC(); currentLimit() >= 150<<20 && currentLimit() != unlimited {
 			return
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(peakLasts / 50)
 	}
 	t.Error("the limit does not rise")
 }

@@ -73,7 +73,7 @@ func TestManyCustomersShareEntries(t *testing.T) {
 	}{
 		{"times of their own", chronos.Job{}, 600, spread(period), deferral},
 		{"within the horizon", chronos.Job{StartDeadline: time.Second}, 100, spread(5 * time.Second), deferral},
-		{"jitter", chronos.Job{}, 600, func(int) chronos.Schedule { return chronos.Every(period).Jitter(25 * time.Second) }, 25*time.Second + deferral},
+		{"jitter", chronos.Job{StartDeadline: time.Minute}, 600, func(int) chronos.Schedule { return chronos.Every(period).Jitter(25 * time.Second) }, 25*time.Second + deferral},
 		{"few", chronos.Job{}, 9, spread(5 * time.Second), 0},
 		{"one time", chronos.Job{}, 50, func(int) chronos.Schedule { return chronos.Every(period).Anchor(time.Now().Add(time.Millisecond)) }, 0},
 		{"daily", chronos.Job{}, 50, func(i int) chronos.Schedule {

@@ -83,9 +83,9 @@ func (st *site) enqueuesOnce(t *testing.T) {
 
 func TestServerIsUp(t *testing.T) {
 	st := newSite(t, (*site).answer)
-	stranger := st.config
-	stranger.token = "wrong"
-	if err := stranger.enqueue(t.Context(), "welcome", "welcome/eve", "eve"); !errors.Is(err, chronosclient.ErrUnauthenticated) {
+	withoutAccess := st.config
+	withoutAccess.token = "wrong"
+	if err := withoutAccess.enqueue(t.Context(), "welcome", "welcome/eve", "eve"); !errors.Is(err, chronosclient.ErrUnauthenticated) {
 		t.Errorf("with a wrong token: %v", err)
 	}
 	st.enqueuesOnce(t)

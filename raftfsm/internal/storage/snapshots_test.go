@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -180,5 +181,12 @@ func TestOversizedSnapshotHeaderIsNotRead(t *testing.T) {
 	file := strings.NewReader(string(head) + rest)
 	if _, _, err := readHeader(file, &raft.SnapshotMeta{}); err == nil || file.Len() != len(rest) {
 		t.Errorf("%v, with %d bytes unread", err, file.Len())
+	}
+}
+
+func TestOwnFolderOfSnapshotsIsPrivate(t *testing.T) {
+	s := mustOpenSnapshots(t, t.TempDir(), slog.DiscardHandler)
+	if info, err := os.Stat(s.dir); err != nil || (info.Mode().Perm() != 0o700 && runtime.GOOS != "windows") {
+		t.Error(info, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -82,5 +83,16 @@ func TestTreeOutranksFreePages(t *testing.T) {
 		if _, last := found.around(Position{}); err != nil || last != want {
 			t.Errorf("up to %d, want %d: %v", last, want, err)
 		}
+	}
+}
+
+// A transaction keeps all its entries in memory.
+func TestSalvagedLogIsCopiedInSteps(t *testing.T) {
+	found := &tornLog{file: strings.NewReader("x"), decode: func([]byte) (*raft.Log, error) { return &raft.Log{Data: make([]byte, rewriteStepBytes/2)}, nil }}
+	to := newLogStore(raft.NewInmemStore(), "memory")
+	steps := 0
+	to.WatchGrowth(func() { steps++ })
+	if err := found.copyTo(to, 1, 5); err != nil || steps != 3 {
+		t.Error(steps, err)
 	}
 }
