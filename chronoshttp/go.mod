@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270101152421-25ed73e85608
+require github.com/chronos-go/chronos v0.0.0-20270101153933-7f6d728fe359
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
