@@ -47,7 +47,7 @@ async function call(method, path, body, headers, revive) {
   let value = null;
   try { value = text ? JSON.parse(text, revive) : null; } catch { /* a proxy's page */ }
   const ledAway = answer.redirected && !new URL(answer.url).pathname.includes('/api/v1/');
-  const looksOurs = answer.ok ? !text || value !== null : value?.code && value.title;
+  const looksOurs = answer.ok ? !text || value !== null : value?.title;
   if (ledAway || !looksOurs) throw new Problem(foreignProblem(answer, writes), answer.status);
   if (!answer.ok) throw new Problem(value, answer.status);
   return value;
