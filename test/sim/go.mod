@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20270101153933-7f6d728fe359
+	github.com/chronos-go/chronos v0.0.0-20270101155542-84b44fc143ce
 )
 
 require (
