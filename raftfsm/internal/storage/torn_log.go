@@ -129,7 +129,7 @@ func (t *tornLog) around(state Position) (first, last uint64) {
 	return first, last
 }
 
-// read returns an entry that was found.
+// read returns one of t.entries, with its data.
 func (t *tornLog) read(index uint64) (*raft.Log, error) {
 	e := t.entries[index]
 	value := make([]byte, e.size)
@@ -145,7 +145,7 @@ func (t *tornLog) read(index uint64) (*raft.Log, error) {
 	return &l, nil
 }
 
-// writtenAt returns when an entry was written, or the zero time if it was not found.
+// writtenAt returns an entry's time, or the zero time if the file lacks it.
 func (t *tornLog) writtenAt(index uint64) time.Time {
 	l, err := t.read(index)
 	if err != nil {

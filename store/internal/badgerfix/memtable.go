@@ -10,7 +10,7 @@ import (
 )
 
 // changing is locked while a database may be without a memtable. All databases share it, because a transaction
-// does not reveal its database. That costs little: a database locks it for one small write in every 12 MiB.
+// does not reveal its database. That costs little: a database locks it for one small write in each memtable.
 var changing sync.RWMutex
 
 // Get calls txn.Get, but waits while [Control.Next] replaces a memtable.
