@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270101155542-84b44fc143ce
+	github.com/chronos-go/chronos v0.0.0-20270101161900-aa5c06884d79
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
