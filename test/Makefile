@@ -192,20 +192,23 @@ pause-cost: # a pause across one due time of BILLS customers and its repair, bes
 
 ## Upgrades
 
-PREVIOUS ?= 6e796a7
-STORIES  ?= 500
+# NEXT is a commit that "compare" takes in place of this tree. With 60 STORIES or more, it also plays the seeds 1 to 60,
+# which must show each intended difference.
+PREVIOUS ?= 51168de
+NEXT     ?=
+STORIES  ?= 400
 
 UPGRADE = CHRONOS_TEST_SEED=$(SEED) $(GO) test ./upgrade -tags campaign -count=1 -timeout 2h -v -previous $(PREVIOUS)
 
 .PHONY: compare compare-control upgrade upgrade-ci upgrade-crowd enqueue
-compare: # work that succeeds with the commit PREVIOUS does as well with this tree, in STORIES stories from SEED on
-	$(UPGRADE) -run 'TestStories$$' -stories $(STORIES)
-compare-control: # the stories find the known faults of an earlier commit
-	$(UPGRADE) -run TestStoriesControl -stories $(STORIES)
+compare: # a program sees the same with the commit PREVIOUS and with this tree, in STORIES stories from SEED on
+	$(UPGRADE) -run 'TestStories$$' -stories $(STORIES) -next '$(NEXT)'
+compare-control: # the stories find the known faults of earlier commits, and planted ones
+	$(UPGRADE) -run TestControl -stories 60
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(UPGRADE)
 upgrade-ci: # without the restores, crashes and migrations of "upgrade"; and a short "compare", which shares its build
-	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 40
+	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 60
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
 	$(UPGRADE) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed

@@ -1,174 +1,129 @@
 package story
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
-
-	"github.com/chronos-go/chronos"
 )
 
-// slack is how much later work may end in any case.
-const slack = 5 * time.Minute
-
-// A Harm is a way in which a later release does worse.
-type Harm string
-
-// The harms.
-const (
-	Fails      Harm = "fails"
-	Repeats    Harm = "repeats an effect"
-	IsLate     Harm = "is late"
-	Misreports Harm = "misreports an attempt"
-)
-
-// A Difference is a harm to one job of a story.
-type Difference struct {
-	Harm  Harm
-	Plan  Plan
-	Kills int  // in the story
-	Item  Item // in the later release; zero for IsLate
-	Text  string
+// A Case is one job of a story, as an earlier and a later release have played it.
+type Case struct {
+	Plan
+	Story   Story
+	Was, Is *JobOutcome
 }
 
-// Compare lists where work that has succeeded in the earlier outcome does worse in the later one.
-func Compare(s Story, earlier, later Outcome) (all []Difference) {
-	kills := len(slices.DeleteFunc(slices.Clone(s.Events), func(e Event) bool { return e.Action != Kill }))
+// Cases pairs two outcomes of a story.
+func Cases(s Story, earlier, later Outcome) (all []Case) {
 	for _, plan := range s.Plans {
-		j := &jobComparison{plan: plan, kills: kills, was: earlier[plan.Job.ID], is: later[plan.Job.ID]}
-		j.compareItems()
-		j.compareTimes()
-		all = append(all, j.found...)
+		all = append(all, Case{plan, s, earlier[plan.Job.ID], later[plan.Job.ID]})
 	}
 	return all
 }
 
-type jobComparison struct {
-	plan    Plan
-	kills   int
-	was, is *JobOutcome
-	found   []Difference
+// A Difference is a Call, Record, Answer or State that is not the same in both releases.
+type Difference struct {
+	Subject string
+	Was, Is any // zero in a release that lacks it
 }
 
-func (j *jobComparison) report(harm Harm, it Item, format string, args ...any) {
-	j.found = append(j.found, Difference{harm, j.plan, j.kills, it, fmt.Sprintf(format, args...)})
-}
-
-// item returns the zero Item for a due time that has no record of its own.
-func (o *JobOutcome) item(name string) Item {
-	if it := o.Items[name]; it != nil {
-		return *it
+// Differences lists all that one release has more, fewer or other than the other one.
+func (c Case) Differences() (all []Difference) {
+	for _, id := range c.runIDs() {
+		was := c.Was.run(id)
+		is := c.Is.run(id)
+		all = append(all, compareLists(string(id)+", call", was.Calls, is.Calls)...)
+		all = append(all, compareLists(string(id)+", redrive", was.Redrives, is.Redrives)...)
+		all = append(all, compare(string(id)+", record", was.Record, is.Record)...)
 	}
-	return Item{}
-}
-
-func (it Item) succeeded() bool { return it.Status == chronos.StatusSucceeded }
-
-// wasUnlucky reports whether an option has given up an item for where it was at some moment. A millisecond can decide
-// which item that is.
-func (it Item) wasUnlucky() bool {
-	neverRan := it.Status == "" || it.Status == chronos.StatusSkipped || it.Status == chronos.StatusMissed
-	return neverRan || it.Status == chronos.StatusLost && it.Reason != chronos.ReasonDeadline
-}
-
-// isLostAsAsked reports whether an item is lost because its handler was interrupted as often as its job allows.
-func (j *jobComparison) isLostAsAsked(it Item) bool {
-	allowed := j.plan.Job.Retry.MaxLost
-	if j.plan.Job.Delivery == chronos.AtMostOnce {
-		allowed = 1
+	all = append(all, compareLists("answer", c.Was.Answers, c.Is.Answers)...)
+	for _, group := range keysOf(c.Was.States, c.Is.States) {
+		all = append(all, compare("state of "+cmp.Or(group, "the job"), c.Was.States[group], c.Is.States[group])...)
 	}
-	return it.Status == chronos.StatusLost && allowed > 0 && it.Interruptions >= allowed
+	return all
 }
 
-func (j *jobComparison) compareItems() {
-	mayBeUnlucky := j.mayBeUnlucky()
-	for _, name := range slices.Sorted(maps.Keys(j.was.Items)) {
-		was := j.was.item(name)
-		is := j.is.item(name)
-		switch {
-		case !was.succeeded():
-			continue
-		case j.isLostAsAsked(is):
-		case is.wasUnlucky() && mayBeUnlucky > 0:
-			mayBeUnlucky--
-		case !is.succeeded():
-			j.report(Fails, is, "item %s is %s(%s)", name, is.Status, is.Reason)
-		}
-		for effect, count := range is.Effects {
-			if count > was.Effects[effect] {
-				j.report(Repeats, is, "item %s has the effects %v instead of %v", name, is.Effects, was.Effects)
+func compare[T any](subject string, was, is T) []Difference {
+	if reflect.DeepEqual(was, is) {
+		return nil
+	}
+	return []Difference{{subject, was, is}}
+}
+
+func compareLists[T any](subject string, was, is []T) (all []Difference) {
+	for i := range max(len(was), len(is)) {
+		all = append(all, compare(fmt.Sprint(subject, " ", i+1), elementOf(was, i), elementOf(is, i))...)
+	}
+	return all
+}
+
+func elementOf[T any](list []T, i int) (element T) {
+	if i < len(list) {
+		element = list[i]
+	}
+	return element
+}
+
+func keysOf[K cmp.Ordered, V any](a, b map[K]V) []K {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// runIDs lists the runs of both releases by due time.
+func (c Case) runIDs() []RunID {
+	due := func(id RunID) time.Duration { return max(c.Was.run(id).Due(), c.Is.run(id).Due()) }
+	ids := keysOf(c.Was.Runs, c.Is.Runs)
+	slices.SortStableFunc(ids, func(a, b RunID) int { return cmp.Compare(due(a), due(b)) })
+	return ids
+}
+
+// Runs yields each run as it was and as it is, by due time. It is zero in a release that lacks it.
+func (c Case) Runs() iter.Seq2[*Run, *Run] {
+	return func(yield func(was, is *Run) bool) {
+		for _, id := range c.runIDs() {
+			if !yield(c.Was.run(id), c.Is.run(id)) {
+				return
 			}
 		}
-		if is.Misreports > was.Misreports {
-			j.report(Misreports, is, "item %s repeats an attempt's number, or does not show as running", name)
-		}
 	}
 }
 
-// mayBeUnlucky returns how many items may be unlucky only in the later release: as many as were only in the earlier one,
-// and the due times that an allowed delay skips.
-func (j *jobComparison) mayBeUnlucky() (count int) {
-	for name, is := range j.is.Items {
-		was := j.was.item(name)
-		isRescued := is.succeeded() && was.Status == chronos.StatusLost // its repeat may take the turn of another
-		if isRescued || !is.wasUnlucky() && was.wasUnlucky() {
-			count++
-		}
-	}
-	if j.plan.Every > 0 && j.kills > 1 {
-		count += 1 + int(j.allowedDelay()/j.plan.Every)
-	}
-	return count
+// Events returns the events of the job and of the process, or only those with some actions.
+func (c Case) Events(actions ...Action) []Event {
+	return slices.DeleteFunc(slices.Clone(c.Story.Events), func(e Event) bool {
+		isOfOtherJob := e.Job != "" && e.Job != c.Job.ID
+		return isOfOtherJob || len(actions) > 0 && !slices.Contains(actions, e.Action)
+	})
 }
 
-// allowedDelay is slack, and the work that interruptions have wasted only in the later release. A call that starts a
-// second later may be the one that a kill meets just before its end.
-func (j *jobComparison) allowedDelay() time.Duration {
-	allowed := slack
-	for life, wasted := range j.is.Wasted {
-		allowed += max(wasted-j.was.Wasted[life], 0)
+// Agrees reports whether both releases have played the job alike.
+func (c Case) Agrees() bool { return len(c.Differences()) == 0 }
+
+// Reconcile lets a function edit an intended difference out of the cases that differ. It returns the seeds of the
+// stories in which that has left fewer differences.
+func Reconcile(cases []Case, edit func(Case)) (met []uint64) {
+	for _, c := range cases {
+		before := c.distance()
+		if before == 0 {
+			continue
+		}
+		edit(c)
+		if c.distance() < before {
+			met = append(met, c.Story.Seed)
+		}
 	}
-	return allowed
+	return slices.Compact(met)
 }
 
-// compareTimes reports a job whose successes come later. That must hold both for all of them and for the items that
-// succeed in both releases, because an item that only one release runs delays the others there.
-func (j *jobComparison) compareTimes() {
-	inAny := func(string) bool { return true }
-	inBoth := func(name string) bool { return j.was.item(name).succeeded() && j.is.item(name).succeeded() }
-	if text := j.delayOf(inBoth); text != "" && j.delayOf(inAny) != "" {
-		j.report(IsLate, Item{}, "%s", text)
+// distance returns the number of fields that differ.
+func (c Case) distance() (fields int) {
+	for _, d := range c.Differences() {
+		fields += len(d.fields())
 	}
-}
-
-// delayOf compares when the first, second and each further one of some items has succeeded. It describes the last delay
-// that is too long, if there is one. Outages and pauses do not count.
-func (j *jobComparison) delayOf(counts func(name string) bool) string {
-	was := j.was.successes(counts)
-	is := j.is.successes(counts)
-	for n := min(len(was), len(is)) - 1; n >= 0; n-- {
-		allowed := j.allowedDelay()
-		if n < len(is)-1 { // items may take their turns in another order
-			allowed += j.plan.Takes
-		}
-		for _, idle := range j.is.Idle {
-			allowed += max(min(idle.To, is[n])-max(idle.From, was[n]), 0)
-		}
-		if is[n]-was[n] > allowed {
-			return fmt.Sprintf("%d items are done after %v instead of %v", n+1, is[n].Round(time.Second), was[n].Round(time.Second))
-		}
-	}
-	return ""
-}
-
-// successes returns when some items have succeeded, in order.
-func (o *JobOutcome) successes(counts func(name string) bool) (ends []time.Duration) {
-	for name, it := range o.Items {
-		if it.succeeded() && counts(name) {
-			ends = append(ends, it.Ended)
-		}
-	}
-	slices.Sort(ends)
-	return ends
+	return fields
 }

@@ -2,10 +2,8 @@ package story
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,257 +12,165 @@ import (
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 const (
-	// lookEvery is how often the operator looks for failed items.
-	lookEvery = time.Minute
-	// savedWithin is how long a result may take to reach the disk. A kill may repeat the effects of that time.
-	savedWithin = 250 * time.Millisecond
-	// settledWithin delays the events that fall into an outage. Else chance decides whether a pause holds the first attempts.
-	settledWithin = 500 * time.Millisecond
+	sharedHandler = "shared"
+	schedulesFor  = 4 * time.Hour
+	// commitTakes is odd, so that no commit ends at the instant of an event.
+	commitTakes = time.Millisecond + 7
 )
-
-// An Outcome is what has become of the work of a story, by job.
-type Outcome map[string]*JobOutcome
-
-// A JobOutcome is what has become of the work of one job.
-type JobOutcome struct {
-	Items map[string]*Item // by number or due time
-	// Wasted has, for each life of the process, how long the longest call had worked when the end of that life interrupted it.
-	Wasted map[int]time.Duration
-	// Idle has the outages, and the pauses of the job.
-	Idle []Span
-}
-
-// A Span is a period, counted from the beginning of the story.
-type Span struct{ From, To time.Duration }
-
-// An Item is an execution, as its handler and the history know it.
-type Item struct {
-	Status        chronos.Status
-	Reason        chronos.Reason
-	Ended         time.Duration
-	Effects       map[string]int // without the repeats that savedWithin allows
-	Errors        int            // calls that have failed or postponed
-	Interruptions int            // calls that a kill or a stop has ended
-	Misreports    int            // calls whose Attempt has not risen, or that did not show as running
-
-	attempt  int
-	effectAt map[string]time.Time
-	isMended bool
-}
 
 // A player is the process of a story, over all its lives, and the world around it.
 type player struct {
 	*rig.Node
-	story    Story
-	lookedAt time.Time // the operator has seen the failures before it
+	story     Story
+	jobs      map[string]*job
+	logIsSlow atomic.Bool
 
-	mu      sync.Mutex
-	outcome Outcome
-	life    int // a handler of an earlier life has been killed, and has no effect
-	kills   []time.Time
+	mu   sync.Mutex // also guards the jobs
+	life int        // a handler of an earlier life has been killed, and has no effect
 }
 
-// Play plays a story on one node. Its commits take time, so that it prefetches items as in production.
+// A job is a plan that is being played.
+type job struct {
+	Plan
+	*JobOutcome
+	isAbsent  bool
+	isBroken  map[string]bool     // by group; "" stands for all
+	names     map[string]RunID    // by execution ID
+	previous  map[RunID]string    // the ID of the previous success in each run's last call
+	successes map[string][]string // execution IDs by group
+}
+
+// Play plays a story on one node.
 func Play(t *testing.T, s Story) Outcome {
-	p := &player{story: s, outcome: Outcome{}}
+	p := &player{story: s, jobs: map[string]*job{}}
+	outcome := Outcome{}
 	for _, plan := range s.Plans {
-		p.outcome[plan.Job.ID] = &JobOutcome{Items: map[string]*Item{}, Wasted: map[int]time.Duration{}}
+		if plan.Every > 0 {
+			plan.Job.Schedule = every(plan.Every)
+			plan.Job.Payload = plan.payload("settings")
+		}
+		outcome[plan.Job.ID] = &JobOutcome{Runs: map[RunID]*Run{}, States: map[string]State{}}
+		p.jobs[plan.Job.ID] = &job{
+			Plan: plan, JobOutcome: outcome[plan.Job.ID],
+			isBroken: map[string]bool{}, names: map[string]RunID{}, previous: map[RunID]string{}, successes: map[string][]string{},
+		}
 	}
-	options := chronos.Options{Retention: chronos.Retention{Age: -1, Count: -1}}
-	testhook.Of(&options).Process = new(testhook.Process) // makes idle hours cheap
-	rig.SlowLog(t)
-	rig.OnDisk(t, options, func(r *rig.Node) {
+	rig.OnDisk(t, p.options(), func(r *rig.Node) {
 		p.Node = r
-		p.putJobs()
 		p.start()
 		for _, e := range s.Events {
-			p.passUntil(e.At)
+			passUntil(e.At)
+			p.logIsSlow.Store(false)
 			p.act(e)
+			synctest.Wait()
+			p.logIsSlow.Store(e.SlowsLog)
 		}
-		for p.now() < longest && p.hasWork() {
-			p.passUntil(p.now() + 10*lookEvery)
-		}
-		for _, x := range p.list(chronos.Query{}) {
-			p.with(x, func(it *Item) {
-				it.Status = x.Status
-				it.Reason = x.Reason
-				it.Ended = x.EndedAt.Sub(rig.Epoch)
-			})
+		passUntil(s.Lasts)
+		p.endLife()
+		for _, j := range p.jobs {
+			p.readRecords(j)
+			p.readStates(j)
 		}
 	})
-	return p.outcome
+	return outcome
 }
 
-func (p *player) now() time.Duration { return time.Since(rig.Epoch) }
-
-func (p *player) putJobs() {
-	for _, plan := range p.story.Plans {
-		if plan.Every > 0 {
-			plan.Job.Schedule = chronos.Every(plan.Every).Until(rig.Epoch.Add(schedulesFor))
+func (p *player) options() chronos.Options {
+	options := chronos.Options{Node: "node"}
+	hooks := testhook.Of(&options)
+	hooks.Process = new(testhook.Process) // makes idle hours cheap
+	takeTurns(hooks)
+	hooks.Raft = func(c *raftfsm.Config) {
+		c.Guard.Reserve = -1
+		c.Guard.Free = func(string) (free, total uint64, err error) { return 1 << 40, 1 << 40, nil }
+		c.LogWrite = func() error {
+			if p.logIsSlow.Load() {
+				time.Sleep(commitTakes)
+			}
+			return nil
 		}
-		p.MustPut(plan.Job)
+		if p.story.Entangled {
+			limitLevel(c)
+		}
 	}
+	return options
 }
 
-// start registers the handlers of a new life, and runs the scheduler.
+// start registers the jobs and handlers of a new life, and runs the scheduler.
 func (p *player) start() {
 	s := p.Scheduler
 	life := p.life
 	handler := func(ctx context.Context, x chronos.Execution) error { return p.handle(ctx, s, life, x) }
-	p.Must(s.Handle("shared", handler))
+	p.Must(s.Handle(sharedHandler, handler))
+	s.Func("idle", chronos.Schedule{}, func(context.Context) error { return nil }) // a program that defines no job removes none
 	for _, plan := range p.story.Plans {
-		p.Must(s.Handle(plan.Job.ID, handler))
+		switch j := p.jobs[plan.Job.ID]; {
+		case j.isAbsent:
+		case j.Defined:
+			chronos.Define(s, j.Job, func(ctx context.Context, x chronos.Execution, payload string) error {
+				x.Payload = []byte(payload)
+				return handler(ctx, x)
+			})
+		default:
+			p.Must(s.Handle(j.Job.ID, handler))
+			if life == 0 {
+				p.MustPut(j.Job)
+			}
+		}
 	}
 	p.Start()
 }
 
-func (p *player) handle(ctx context.Context, s *chronos.Scheduler, life int, x chronos.Execution) error {
-	plan := p.story.Plans[slices.IndexFunc(p.story.Plans, func(plan Plan) bool { return plan.Job.ID == x.Job })]
-	unlessKilled := func(change func(*Item)) {
-		p.with(x, func(it *Item) {
-			if life == p.life {
-				change(it)
-			}
-		})
-	}
-	began := time.Now()
-	c := &call{takes: plan.Takes, effect: func(name string) {
-		began = time.Now()
-		unlessKilled(func(it *Item) { p.countEffect(it, name) })
-	}}
-	shown, readErr := s.Execution(ctx, x.ID)
-	unlessKilled(func(it *Item) {
-		if x.Attempt <= it.attempt || readErr == nil && shown.Status != chronos.StatusRunning {
-			it.Misreports++
-		}
-		it.attempt = x.Attempt
-		c.errors = it.Errors
-		c.isMended = it.isMended
-	})
-	err := handlers[plan.Work](c, ctx)
-	wasKilled := true
-	unlessKilled(func(*Item) { wasKilled = false })
-	if wasKilled || ctx.Err() != nil {
-		wasted := p.outcome[x.Job].Wasted
-		p.with(x, func(it *Item) {
-			it.Interruptions++
-			wasted[life] = max(wasted[life], time.Since(began))
-		})
-	} else if err != nil && !errors.Is(err, chronos.ErrSleeping) {
-		unlessKilled(func(it *Item) { it.Errors++ })
-	}
-	return err
-}
-
-// countEffect counts an effect, unless a kill came too soon after the same effect. The caller holds p.mu.
-func (p *player) countEffect(it *Item, name string) {
-	last := it.effectAt[name]
-	if !slices.ContainsFunc(p.kills, func(kill time.Time) bool { return !kill.Before(last) && kill.Sub(last) < savedWithin }) {
-		it.Effects[name]++
-	}
-	it.effectAt[name] = time.Now()
-}
-
-// with calls a function with the item of an execution, under the lock.
-func (p *player) with(x chronos.Execution, change func(*Item)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	name := x.Note
-	if x.Origin == chronos.OriginSchedule {
-		name = x.Due.Format(time.TimeOnly)
-	}
-	items := p.outcome[x.Job].Items
-	if items[name] == nil {
-		items[name] = &Item{Effects: map[string]int{}, effectAt: map[string]time.Time{}}
-	}
-	change(items[name])
-}
-
-func (p *player) act(e Event) {
-	plan := p.story.Plans[e.Plan]
-	job := p.outcome[plan.Job.ID]
-	switch e.Action {
-	case Enqueue:
-		requests := make([]chronos.TriggerRequest, plan.Items)
-		for i := range requests {
-			requests[i] = chronos.TriggerRequest{Note: fmt.Sprint(i), Payload: make([]byte, plan.Bytes)}
-			if plan.Groups > 0 {
-				requests[i].Group = fmt.Sprint(i % plan.Groups)
-			}
-		}
-		_, err := p.TriggerAll(p.Ctx, plan.Job.ID, requests)
-		p.Must(err)
-	case Pause, Hold:
-		p.Must(p.PauseWith(p.Ctx, plan.Job.ID, chronos.PauseOptions{HoldAll: e.Action == Hold}))
-		job.Idle = slices.Insert(job.Idle, 0, Span{From: p.now()})
-	case Resume:
-		p.Must(p.Resume(p.Ctx, plan.Job.ID))
-		job.Idle[0].To = p.now()
-	case Kill, Stop:
-		p.restart(e)
-	}
-}
-
 // restart ends the life of the process, and begins the next.
 func (p *player) restart(e Event) {
-	from := p.now()
 	if e.Action == Kill {
-		synctest.Wait()
 		dir := p.T.TempDir()
 		p.Must(sparse.CopyDir(p.Opts.Dir, dir))
 		p.Opts.Dir = dir
-		p.mu.Lock()
-		p.life++
-		p.kills = append(p.kills, time.Now())
-		p.mu.Unlock()
+		p.endLife()
 		p.Stop()
 	} else {
 		p.Stop()
-		p.life++
+		p.endLife()
 	}
-	time.Sleep(from + stopTakes + e.Down - p.now())
+	passUntil(e.Up())
 	p.Open()
 	p.start()
-	for _, job := range p.outcome {
-		job.Idle = append(job.Idle, Span{from, p.now()})
-	}
-	time.Sleep(settledWithin)
 }
 
-// passUntil lets time pass. Meanwhile the operator mends the cause of each failed item, and redrives it once.
-func (p *player) passUntil(end time.Duration) {
-	for next := p.now().Truncate(lookEvery) + lookEvery; next < end; next += lookEvery {
-		time.Sleep(next - p.now())
-		for _, x := range p.list(chronos.Query{Status: []chronos.Status{chronos.StatusFailed}, Origin: chronos.OriginTrigger, EndedFrom: p.lookedAt}) {
-			wasMended := false
-			p.with(x, func(it *Item) { wasMended, it.isMended = it.isMended, true })
-			if !wasMended && x.Reason != chronos.ReasonDeadline { // a redrive would hide that end
-				_, err := p.Redrive(p.Ctx, x.ID)
-				p.Must(err)
-			}
-		}
-		p.lookedAt = time.Now().Add(-lookEvery)
-	}
-	time.Sleep(end - p.now())
+func (p *player) endLife() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.life++
 }
 
-// hasWork reports whether a schedule, an execution or the operator has anything left to do.
-func (p *player) hasWork() bool {
-	hasSchedule := slices.ContainsFunc(p.story.Plans, func(plan Plan) bool { return plan.Every > 0 })
-	unfinished := p.list(chronos.Query{Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning}, Limit: 1})
-	justEnded := p.list(chronos.Query{EndedFrom: p.lookedAt, Limit: 1})
-	return hasSchedule && p.now() <= schedulesFor || len(unfinished)+len(justEnded) > 0
+// during makes a change under the lock, unless a life has ended.
+func (p *player) during(life int, change func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if life == p.life {
+		change()
+	}
 }
 
-// list returns executions, oldest first.
-func (p *player) list(q chronos.Query) (all []chronos.Execution) {
-	for x, err := range p.Executions(p.Ctx, q) {
-		p.Must(err)
-		all = append(all, x)
+// passUntil returns at a time of the story, after all else that happens then.
+func passUntil(at time.Duration) {
+	time.Sleep(time.Until(rig.Epoch.Add(at)))
+	synctest.Wait()
+}
+
+// offset converts a time for an outcome.
+func offset(t time.Time) time.Duration {
+	if t.IsZero() {
+		return 0
 	}
-	slices.Reverse(all)
-	return all
+	return t.Sub(rig.Epoch).Truncate(time.Millisecond)
+}
+
+func every(period time.Duration) chronos.Schedule {
+	return chronos.Every(period).Until(rig.Epoch.Add(schedulesFor))
 }

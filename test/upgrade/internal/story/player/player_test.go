@@ -6,29 +6,31 @@ package player
 import (
 	"encoding/json"
 	"flag"
-	"fmt"
 	"os"
+	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
-var (
-	first = flag.Uint64("seed", 1, "of the first story")
-	count = flag.Uint64("stories", 1, "how many stories to play")
-	out   = flag.String("out", os.DevNull, "the `file` for their outcomes")
-)
+var out = flag.String("out", ".", "the `directory` that gets each outcome, in a file named after its seed")
 
+// TestPlay plays the seeds that follow the flags.
 func TestPlay(t *testing.T) {
-	outcomes := map[uint64]story.Outcome{}
-	for seed := *first; seed < *first+*count; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { outcomes[seed] = story.Play(t, story.Draw(seed)) })
-	}
-	data, err := json.Marshal(outcomes)
-	if err == nil {
-		err = os.WriteFile(*out, data, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
+	for _, name := range flag.Args() {
+		t.Run(name, func(t *testing.T) {
+			seed, err := strconv.ParseUint(name, 10, 64)
+			if err != nil {
+				t.Fatal(err)
+			}
+			data, err := json.Marshal(story.Play(t, story.Draw(seed)))
+			if err == nil {
+				err = os.WriteFile(filepath.Join(*out, name), data, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		})
 	}
 }

@@ -1,0 +1,86 @@
+//go:build campaign
+
+package upgrade
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/test/upgrade/internal/story"
+)
+
+// An intention is a way in which this tree differs from some releases on purpose.
+type intention struct {
+	// unlike lists the releases with the old behavior. The row applies if the earlier release is one of them, and the later
+	// one is not.
+	unlike []release
+	reason string
+	// reconcile finds the situation, and edits Case.Was into what the program must see now. The exact comparison follows,
+	// so a row hides only what it writes. It must not copy from Case.Is what it has not checked.
+	reconcile func(story.Case)
+}
+
+var level7 = []release{releaseOfLevel7}
+
+// intended has the rows, which apply in this order.
+var intended = []intention{
+	{level7, "the handler of a prefetched item reads that it is running", prefetchedShowsAsRunning},
+	{level7, "a kill uses up the attempt number of a prefetched item, which may have run", killUsesUpAttempt},
+	{level7, "after two kills, items wait for each other three minutes at most", suspectsWaitBriefly},
+	{level7, "MaxElapsed ends no work that an outage has only interrupted", deadlineNeedsFailure},
+	{level7, "errors.As finds a stored error with unexported fields, so a paid order keeps to its path", storedErrorKeepsType},
+	{level7, "a run with a stored step keeps its payload while it sleeps or is under way", startedRunKeepsPayload},
+	{level7, "a new schedule with StartingAt(now) runs at once", startingNowRuns},
+	{level7, "Redrive by ID runs skipped due times", redriveRunsSkipped},
+	{level7, "Redrive by ID repeats a failed run after Unschedule", redriveOutlastsSchedule},
+	{level7, "PauseAfterFailures counts customers, so that one cannot pause all", customersFailOnce},
+	{level7, "failures under MisfireAll outlast Retention.Count, because they are owed", owedFailuresStay},
+	{level7, "due times that a pause skips under MisfireAll outlast Retention, because they are owed", owedDueTimesStay},
+	{level7, "a paused follower without a Retention keeps the results that it skips", pausedFollowerKeepsResults},
+	{level7, "a job that returns to the code keeps its keys", returningJobKeepsKeys},
+	{level7, "a job that returns to the code keeps a requested pause", returningJobKeepsPause},
+	{level7, "a job that returns to the code keeps the failures that have not paused it yet", returningJobKeepsFailures},
+	{level7, "a job that returns to the code keeps its previous success", returningJobKeepsSuccess},
+}
+
+// addCall gives a run one more call of the work Plain, which ends the run.
+func addCall(run *story.Run, began time.Duration, payload string, failure story.Class) {
+	run.Record.Attempt++
+	run.Record.Reason = chronos.ReasonNone
+	run.Record.Status = chronos.StatusFailed
+	call := story.Call{
+		Began: began, Group: run.Group(), Due: run.Due(), Attempt: run.Record.Attempt, Payload: payload,
+		Previous: story.Newest, Shown: chronos.StatusRunning, Error: failure,
+	}
+	if len(run.Calls) > 0 {
+		call.Previous = story.Unchanged
+	}
+	if failure == "" {
+		call.Effects = []string{"work"}
+		run.Record.Status = chronos.StatusSucceeded
+	}
+	run.Calls = append(run.Calls, call)
+}
+
+// skipBetween lets a pause skip the due times of a job between two times.
+func skipBetween(c story.Case, from, to time.Duration) {
+	for due := from.Truncate(c.Every) + c.Every; due < to; due += c.Every {
+		c.Was.Runs[story.DueID("", due)] = &story.Run{Record: story.Record{Due: due, Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused}}
+	}
+}
+
+// timeOf returns when the first event with one of some actions happens, or else the end of the story.
+func timeOf(c story.Case, actions ...story.Action) time.Duration {
+	if events := c.Events(actions...); len(events) > 0 {
+		return events[0].At
+	}
+	return c.Story.Lasts
+}
+
+// lastStart returns when the process has started after its last outage.
+func lastStart(c story.Case) time.Duration {
+	outages := c.Events(story.Kill, story.Stop)
+	return outages[len(outages)-1].Up()
+}
+
+func isWithin(at, from, limit time.Duration) bool { return from <= at && at <= from+limit }

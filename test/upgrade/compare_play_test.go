@@ -1,0 +1,110 @@
+//go:build campaign
+
+package upgrade
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/chronos-go/chronos/test/upgrade/internal/story"
+)
+
+// A release is a commit, in any notation of git. The empty one is this tree.
+type release string
+
+const (
+	releaseOfLevel6 release = "8b4f568"
+	releaseOfLevel7 release = "6e796a7"
+	releaseOfLevel8 release = "51168de"
+)
+
+func (r release) hash(t *testing.T) string {
+	t.Helper()
+	out, err := command(t, thisTree, "git", "rev-parse", "--verify", string(r)+"^{commit}").Output()
+	if err != nil {
+		t.Fatalf("the history of the repository lacks the commit %q: %v", r, err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (r release) isAmong(t *testing.T, releases []release) bool {
+	return r != "" && slices.ContainsFunc(releases, func(other release) bool { return r.hash(t) == other.hash(t) })
+}
+
+// tags returns the build flag with which stories use only what a release has.
+func (r release) tags(t *testing.T) string {
+	contains := func(other release) bool {
+		return command(t, thisTree, "git", "merge-base", "--is-ancestor", other.hash(t), r.hash(t)).Run() == nil
+	}
+	switch {
+	case contains(releaseOfLevel8):
+		return "-tags=campaign"
+	case contains(releaseOfLevel7):
+		return "-tags=campaign,level7"
+	}
+	return "-tags=campaign,level6"
+}
+
+// A player is the path of a program that plays stories.
+type player string
+
+func buildPlayer(t *testing.T, r release, flags ...string) player {
+	binary := filepath.Join(t.TempDir(), "player")
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-o", binary}, flags, []string{"./test/upgrade/internal/story/player"})
+	must(t, goCommand(t, treeOf(t, string(r)), args...))
+	return player(binary)
+}
+
+// play writes the outcomes of some seeds to a directory.
+func (p player) play(t *testing.T, dir string, seeds []uint64) error {
+	cmd := command(t, dir, string(p), "-test.cpu=1")
+	for _, seed := range seeds {
+		cmd.Args = append(cmd.Args, fmt.Sprint(seed))
+	}
+	cmd.Env = append(cmd.Environ(), "GOGC=400")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("playing stories: %w\n%s", err, out)
+	}
+	return nil
+}
+
+func playReleases(t *testing.T, earlier, later release, seeds []uint64) []story.Case {
+	tags := earlier.tags(t)
+	return playBoth(t, buildPlayer(t, earlier, tags), buildPlayer(t, later, tags), seeds)
+}
+
+// playBoth lets two programs play the same stories, side by side.
+func playBoth(t *testing.T, earlier, later player, seeds []uint64) (cases []story.Case) {
+	dirs := []string{t.TempDir(), t.TempDir()}
+	errs := make([]error, len(dirs))
+	var playing sync.WaitGroup
+	for i, p := range []player{earlier, later} {
+		playing.Go(func() { errs[i] = p.play(t, dirs[i], seeds) })
+	}
+	playing.Wait()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+	for _, seed := range seeds {
+		cases = append(cases, story.Cases(story.Draw(seed), readOutcome(t, dirs[0], seed), readOutcome(t, dirs[1], seed))...)
+	}
+	return cases
+}
+
+func readOutcome(t *testing.T, dir string, seed uint64) (outcome story.Outcome) {
+	data, err := os.ReadFile(filepath.Join(dir, fmt.Sprint(seed)))
+	if err == nil {
+		err = json.Unmarshal(data, &outcome)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outcome
+}

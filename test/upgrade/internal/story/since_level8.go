@@ -1,0 +1,16 @@
+//go:build !level6 && !level7
+
+package story
+
+import (
+	"context"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+func limitLevel(*raftfsm.Config) {}
+
+func (p *player) repair(ctx context.Context, job string) (int, error) {
+	return p.RedriveAll(ctx, chronos.Query{Job: job, NeverRan: true})
+}
