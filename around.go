@@ -80,7 +80,7 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result, verdict ag
 	out := Attempt{
 		Number: a.Number, Node: node, FencingToken: a.Token, Version: a.Version,
 		Started: res.Started.Round(0).UTC(), Ended: res.Ended.Round(0).UTC(), Status: statusNames[agent.StatusOf(res.Outcome)],
-		Error: res.Error, HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack, Err: comparableError(res.Err), Final: verdict.Final,
+		Error: agent.ErrorText(res), HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack, Err: comparableError(res.Err), Final: verdict.Final,
 	}
 	switch {
 	case res.Revoked: // its result will be refused

@@ -115,6 +115,46 @@ func ExampleStep_fallback() {
 	// the warehouse is closed
 }
 
+// A handler that only counts its failed steps needs FailedSteps, because a later step may have been their fallback.
+func ExampleScheduler_RedriveWith_failedSteps() {
+	isClosed := map[string]bool{"account-1": true}
+	pay := func(account string) error {
+		if isClosed[account] {
+			return chronos.Permanent(errors.New("the account is closed"))
+		}
+		fmt.Println("paid", account)
+		return nil
+	}
+	var payout *chronos.TypedJob[[]string]
+	s, stop := runInMemory(func(s *chronos.Scheduler) {
+		payout = chronos.Define(s, chronos.Job{ID: "payout"}, func(ctx context.Context, _ chronos.Execution, accounts []string) error {
+			failed := 0
+			for _, account := range accounts {
+				if _, err := chronos.Step(ctx, account, func(context.Context) (bool, error) { return true, pay(account) }); err != nil {
+					failed++
+				}
+			}
+			if failed > 0 {
+				return fmt.Errorf("%d failed", failed)
+			}
+			return nil
+		})
+	})
+	defer stop()
+	ctx := context.Background()
+	x, err := payout.Trigger(ctx, []string{"account-1", "account-2"}, chronos.TriggerRequest{})
+	fmt.Println(awaitEnd(s, x, err).Error)
+
+	clear(isClosed)
+	x, err = s.RedriveWith(ctx, x.ID, chronos.RedriveOptions{FailedSteps: true})
+	fmt.Println(awaitEnd(s, x, err).Status)
+	// Output:
+	// paid account-2
+	// 1 failed
+	// paid account-1
+	// succeeded
+}
+
 // The handler is called again after the sleep, so code outside of steps runs twice.
 func ExampleSleep() {
 	var remind *chronos.TypedJob[string]

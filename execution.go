@@ -60,7 +60,7 @@ type Execution struct {
 	//
 	// With Retry.MaxElapsed, it is a prediction: it is set if the next delay would already end too late.
 	// RetryAfter with a shorter delay can still get a retry, and a slow attempt can be the last although
-	// LastAttempt is false. After a Redrive, further attempts can follow to repeat failed steps; see [Step].
+	// LastAttempt is false.
 	LastAttempt bool
 
 	Payload         []byte // only in the Execution that a handler receives; for others, call Scheduler.Payload
@@ -477,12 +477,22 @@ type RedriveOptions struct {
 	// StartOver removes the execution's checkpoint or steps, so that its next attempt starts from the
 	// beginning. Default: it continues from them.
 	StartOver bool
+	// FailedSteps repeats all steps that have failed, and keeps the results of the others. That includes a step whose
+	// fallback has succeeded, such as a card for which a wallet has paid. It excludes StartOver. Default: see [Step].
+	FailedSteps bool
+}
+
+func (o RedriveOptions) check() error {
+	if o.StartOver && o.FailedSteps {
+		return invalid("RedriveOptions.FailedSteps", "keeps the steps that have succeeded, and StartOver repeats them; set only one")
+	}
+	return nil
 }
 
 // RedriveWith is [Scheduler.Redrive] with options.
 func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions) (Execution, error) {
 	job, exec, idErr := splitExecution(id)
-	c, err := s.beginCall(ctx, idErr)
+	c, err := s.beginCall(ctx, idErr, o.check())
 	if err != nil {
 		return Execution{}, err
 	}
@@ -516,10 +526,13 @@ func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec strin
 		return repair.First, err
 	}
 	var needs commit.Need
-	if o.StartOver {
+	switch {
+	case o.StartOver:
 		needs = commit.Need{Level: raftfsm.Level4, Field: "RedriveOptions.StartOver"}
+	case o.FailedSteps:
+		needs = commit.Need{Level: raftfsm.Level9, Field: "RedriveOptions.FailedSteps"}
 	}
-	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
+	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver, FailedSteps: o.FailedSteps}
 	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
 		return nil, s.explainIfRunning(job, exec, redriven.Res, err)

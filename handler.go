@@ -166,9 +166,6 @@ func (c *handlerCall) run(h Handler) error {
 		x.Payload = bytes.Clone(x.Payload)
 	}
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
-	if c.dropKeptErrors(err) {
-		return c.node.agent.CallAgain(c.attempt)
-	}
 	c.endWith(err)
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err) // before afterSteps, whose request for a sleep would hide it

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/store"
 )
 
 // The Permanent error of a step is saved before the handler sees it, so that later attempts take the same path.
 // It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (endWith).
-// A redrive forgets the unhandled errors, and keeps the others; step_redrive.go says for how long.
+// A redrive forgets the unhandled errors, and keeps the others unless it has RedriveOptions.FailedSteps.
 
 // stepError is the Permanent error of a step, as the handler gets it.
 type stepError struct {
@@ -113,6 +114,17 @@ func (s *stepState) errorOf(step *store.Step, original error) error {
 	return Permanent(err)
 }
 
+// noteIfKept lets a failure of the attempt name a step whose error is from before the redrive.
+func (c *handlerCall) noteIfKept(step *store.Step) {
+	s := &c.steps
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if agent.LastRedrive(c.attempt).CameAfter(step) && !slices.Contains(s.kept, step.Name) {
+		s.kept = append(s.kept, step.Name)
+		agent.NoteKeptSteps(c.attempt, s.kept)
+	}
+}
+
 // goOnWith saves that the handler begins a step or sleep in spite of the errors of other steps.
 func (c *handlerCall) goOnWith(name string) error {
 	return c.setHandled(true, func(e *stepError) bool { return e.step.Name != name })
@@ -129,7 +141,6 @@ func (c *handlerCall) endWith(err error) {
 		isCause = func(e *stepError) bool { return errors.Is(err, e) }
 	}
 	_ = c.setHandled(false, isCause)
-	c.saveOwnFailure(err)
 }
 
 // hadNoFallback reports whether a step and all that were begun after it have failed for good. Any other step may have done

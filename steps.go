@@ -13,11 +13,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -50,14 +48,9 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // also unexported ones, so tag secrets with `json:"-"`. Unexported pointers and maps are left out, and so is a type whose
 // method Error panics without them. Other errors are not stored.
 //
-// Redrive repeats the failed steps whose errors the handler returns, also wrapped with %w or joined, and those after
-// which it began no step or sleep; if it returns no such error, also all that failed for good in a row at the end.
-// It keeps the other errors at first, because a later step may have done the work. But if no step fails anew, and the
-// handler fails as before (after as many steps, with the same error, such as "2 failed"), Chronos repeats those steps,
-// too, while that error lasts: one in each extra attempt, first one whose error ends its text, and then from the last.
-//
-// So a redrive can repeat a step whose fallback has succeeded: return such an outcome as the step's result. Also wrap the
-// error of the step that has made the handler fail, or an error that contains a time may need a second redrive.
+// Redrive repeats the failed steps whose errors the handler has returned, also wrapped with %w or joined, and otherwise
+// those that failed in a row at the end. It keeps the other stored errors, because a later step may have done the work.
+// If the execution fails again, its error names the kept steps, and RedriveOptions.FailedSteps repeats them.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -94,6 +87,7 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 		return runStep(ctx, c, name, fn)
 	case saved.Error != nil:
 		defer c.steps.release(name)
+		c.noteIfKept(saved)
 		return none, c.steps.errorOf(saved, nil)
 	case saved.Until != 0:
 		return none, ofOtherRelease(invalid(stepField(name), "was a Sleep in an earlier attempt; give the step another name"))
@@ -130,7 +124,6 @@ func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(co
 	case c.isStepResult(ctx, err):
 		return none, c.failStep(name, err)
 	}
-	c.steps.noteUnstored(name, err)
 	return none, err
 }
 
@@ -273,7 +266,7 @@ type stepState struct {
 	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
 	byName       map[string]*stepCall // the saved steps, and those that run
 	failed       []*stepError         // the stored errors that the handler has got
-	begun        map[string]error     // the steps and sleeps of this attempt, with their errors that are not stored
+	kept         []string             // the names of those that are from before the last redrive
 	inVain       []bool               // for each step and sleep that the attempt has begun, whether it has failed for good
 	checkpointed bool                 // the attempt has called Checkpoint
 	stop         error                // why the attempt runs no further step, and does not succeed
@@ -302,7 +295,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 	if err := c.node.commits.RaiseLevelSoon(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
-	saved, err := c.steps.reserve(name, c.lastCheckpoint, c.attempt)
+	saved, err := c.steps.reserve(name, c.lastCheckpoint, agent.LastRedrive(c.attempt))
 	if err != nil || ctx.Err() != nil {
 		return saved, err
 	}
@@ -314,7 +307,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 
 // reserve marks a name as used in this attempt, and returns what an earlier attempt has saved under it. last is
 // the checkpoint with which the attempt began.
-func (s *stepState) reserve(name string, last *store.Checkpoint, attempt *dispatch.Attempt) (*store.Step, error) {
+func (s *stepState) reserve(name string, last *store.Checkpoint, redrive store.LastRedrive) (*store.Step, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -325,7 +318,7 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attempt *dispat
 	case last != nil && last.Format == store.FormatOpaque:
 		return nil, ofOtherRelease(invalid(stepField(name), "is in an execution that has a checkpoint; continue from LastCheckpoint, or redrive it with StartOver"))
 	}
-	if err := s.loadOnce(last, attempt); err != nil {
+	if err := s.loadOnce(last, redrive); err != nil {
 		return nil, ofOtherRelease(err)
 	}
 	call := s.byName[name]
@@ -341,7 +334,6 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attempt *dispat
 	call.called = true
 	call.index = len(s.inVain)
 	s.inVain = append(s.inVain, false)
-	s.noteBegun(name)
 	if failed := call.saved.GetError(); failed != nil && call.failures >= failed.Calls {
 		return nil, nil // the stored error answers only as many calls as have failed
 	}
@@ -349,18 +341,13 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attempt *dispat
 }
 
 // loadOnce reads the steps of earlier attempts. The caller holds s.mu.
-func (s *stepState) loadOnce(last *store.Checkpoint, attempt *dispatch.Attempt) (err error) {
+func (s *stepState) loadOnce(last *store.Checkpoint, redrive store.LastRedrive) (err error) {
 	if s.saved != nil {
 		return nil
 	}
-	if s.saved, err = store.StepsToContinue(last, agent.AttemptsBeforeRedrive(attempt)); err != nil {
+	if s.saved, err = store.StepsToContinue(last, redrive); err != nil {
 		return errs.Translate(err)
 	}
-	if own := s.saved.OwnFailure; own.GetSteps() > 0 && own.Text == "" { // an older release has not noted the error
-		own.Text = storederr.Beginning(agent.LastError(attempt))
-		own.Finished = s.countFinished()
-	}
-	s.begun = map[string]error{}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))
 	for _, step := range s.saved.List {
 		s.byName[step.Name] = &stepCall{saved: step}

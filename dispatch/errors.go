@@ -60,9 +60,6 @@ func (e *retryError) Error() string {
 
 func (e *retryError) Unwrap() error { return e.err }
 
-// OnlyPostpones lets package chronos tell a postponement from a failure.
-func (e *retryError) OnlyPostpones() bool { return e.err == nil }
-
 // describedError replaces the text of an error, while errors.Is and errors.As still find the cause. It has no
 // Unwrap, because error trackers print the whole chain, and the cause of a webhook's failure may quote a
 // secret.

@@ -21,6 +21,7 @@ const (
 	Level6     = command.Level6
 	Level7     = command.Level7
 	Level8     = command.Level8
+	Level9     = command.Level9
 	Level      = command.Level // the highest that this program knows
 )
 

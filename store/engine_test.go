@@ -274,17 +274,18 @@ func TestCloseEndsScans(t *testing.T) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
+	const newer = codec.NewestFormat + 1
 	check := func(t *testing.T, err error) {
 		t.Helper()
 		if !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "upgrade") ||
-			!strings.Contains(err.Error(), "version 9") || !strings.Contains(err.Error(), fmt.Sprint("up to ", codec.NewestFormat)) {
+			!strings.Contains(err.Error(), fmt.Sprint("version ", newer)) || !strings.Contains(err.Error(), fmt.Sprint("up to ", codec.NewestFormat)) {
 			t.Fatal(err)
 		}
 	}
 	t.Run("record", func(t *testing.T) {
 		dir := t.TempDir()
 		s := open(t, Options{Dir: dir})
-		if err := writeMeta(s.gen.db, &Format{Version: 9}, nil); err != nil {
+		if err := writeMeta(s.gen.db, &Format{Version: newer}, nil); err != nil {
 			t.Fatal(err)
 		}
 		closeStore(t, s)
@@ -294,7 +295,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	t.Run("pointer", func(t *testing.T) {
 		dir := t.TempDir()
 		closeStore(t, open(t, Options{Dir: dir}))
-		text := "chronos state 9 gen-000001 "
+		text := fmt.Sprintf("chronos state %d gen-000001 ", newer)
 		content := fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
 		if err := os.WriteFile(statedir.In(dir).CurrentFile(), content, 0o600); err != nil {
 			t.Fatal(err)

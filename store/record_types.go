@@ -59,8 +59,6 @@ type (
 	Step = record.Step
 	// StepError is the permanent error of a step.
 	StepError = record.StepError
-	// OwnFailure says where a handler has returned an error that wraps no error of a step.
-	OwnFailure = record.OwnFailure
 	// BareKey is an idempotency key that has outlived the record of its success.
 	BareKey = record.BareKey
 	// ErrorValue is an error of one of the program's own types.

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -43,23 +42,30 @@ func FailedStep(name string, at int64, err *StepError) *Step {
 	return &Step{Name: name, At: at, Result: []byte("!"), Error: err}
 }
 
-// StepsToContinue returns the steps from which an attempt continues, all in List. It leaves out the unhandled
-// errors from before a redrive, and those of steps that an older release has finished since.
-func StepsToContinue(c *Checkpoint, attemptsBeforeRedrive int32) (*Steps, error) {
+// LastRedrive describes the last redrive of an execution. It is zero if there was none.
+type LastRedrive struct {
+	Attempts    int32 // before it
+	FailedSteps bool  // it also repeats the steps whose errors the handler has handled
+}
+
+// CameAfter reports whether a step has failed before the redrive.
+func (r LastRedrive) CameAfter(step *Step) bool {
+	return step.Error != nil && step.Error.Attempt <= r.Attempts
+}
+
+// StepsToContinue returns the steps from which an attempt continues, all in List. It leaves out the errors of the steps
+// that a redrive repeats, and of those that an older release has finished since.
+func StepsToContinue(c *Checkpoint, redrive LastRedrive) (*Steps, error) {
 	steps, err := StepsOf(c)
 	if err != nil {
 		return nil, err
 	}
-	if steps.OwnFailure == nil && slices.ContainsFunc(steps.List, func(s *Step) bool { return s.Error != nil }) {
-		// An older release has not noted where the handler has failed. Most handlers do that after their last step.
-		steps.OwnFailure = &OwnFailure{Attempt: c.Attempt, Steps: int32(len(steps.List) + len(steps.Unhandled))}
-	}
-	if own := steps.OwnFailure; own != nil && own.Attempt <= attemptsBeforeRedrive {
-		own.Repeating = false // each redrive tries the kept errors first
+	if redrive.FailedSteps {
+		steps.List = slices.DeleteFunc(steps.List, redrive.CameAfter)
 	}
 	for _, failed := range steps.Unhandled {
 		finished := slices.ContainsFunc(steps.List, func(s *Step) bool { return s.Name == failed.Name })
-		if !finished && failed.Error.GetAttempt() > attemptsBeforeRedrive {
+		if !finished && failed.Error.GetAttempt() > redrive.Attempts {
 			steps.List = append(steps.List, failed)
 		}
 	}
@@ -72,9 +78,6 @@ func EncodeSteps(steps *Steps) ([]byte, error) {
 	out := &Steps{}
 	out.ProtoReflect().SetUnknown(steps.ProtoReflect().GetUnknown())
 	for _, step := range steps.List {
-		if step.Error != nil && out.OwnFailure == nil {
-			out.OwnFailure = cmp.Or(steps.OwnFailure, &OwnFailure{})
-		}
 		if step.Error != nil && !step.Error.Handled {
 			out.Unhandled = append(out.Unhandled, step)
 		} else {

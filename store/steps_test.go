@@ -84,24 +84,9 @@ func TestFailedStepsInAnOlderRelease(t *testing.T) {
 	if data, err = proto.Marshal(old); err != nil {
 		t.Fatal(err)
 	}
-	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data}, 0)
-	if err != nil || !proto.Equal(steps, &Steps{List: old.List, OwnFailure: &OwnFailure{}}) {
+	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data}, LastRedrive{})
+	if err != nil || !proto.Equal(steps, &Steps{List: old.List}) {
 		t.Errorf("after it has finished the step: %v (%v)", steps, err)
-	}
-}
-
-// So one redrive also finishes a payout that has failed before the upgrade.
-func TestHandlerOfAnOlderReleaseHasFailedAfterItsLastStep(t *testing.T) {
-	data, err := proto.Marshal(&Steps{
-		List:      []*Step{FailedStep("a", 1, &StepError{Attempt: 1, Handled: true}), {Name: "b"}},
-		Unhandled: []*Step{FailedStep("c", 1, &StepError{Attempt: 1})},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data, Attempt: 1}, 1)
-	if err != nil || !proto.Equal(steps.OwnFailure, &OwnFailure{Attempt: 1, Steps: 3}) {
-		t.Errorf("got %v (%v)", steps, err)
 	}
 }
 

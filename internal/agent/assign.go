@@ -99,12 +99,9 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo, Slots: int(x.Standby),
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1, a.jitter(id, x.Attempts)), firstStart: x.FirstStart, trace: x.Trace,
-			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), beforeRedrive: x.AttemptsBeforeRedrive,
+			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x),
 		},
-	}
-	if x.HasCheckpoint {
-		out.Tag.(*attemptState).lastError = x.Error
 	}
 	if def.Webhook != nil {
 		if webhooks[def.Webhook] == nil {
@@ -118,12 +115,6 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 
 // TraceOf returns the trace context of the call that has triggered an attempt, nil if there is none.
 func TraceOf(at *dispatch.Attempt) *store.Trace { return at.Tag.(*attemptState).trace }
-
-// AttemptsBeforeRedrive returns how many attempts the execution had before its last redrive, 0 without one.
-func AttemptsBeforeRedrive(at *dispatch.Attempt) int32 { return at.Tag.(*attemptState).beforeRedrive }
-
-// LastError returns the error of the execution's previous attempt, if the execution has steps or a checkpoint.
-func LastError(at *dispatch.Attempt) string { return at.Tag.(*attemptState).lastError }
 
 // startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
 // only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt

@@ -59,8 +59,8 @@ type attemptState struct {
 	standbyEnd  time.Time
 	wokenFrom   int64 // see WokenFrom
 
-	beforeRedrive int32  // see AttemptsBeforeRedrive
-	lastError     string // see LastError
+	redrive   store.LastRedrive
+	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
 	judged  sync.Once
 	verdict Verdict
@@ -173,7 +173,7 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 	out := &raftfsm.Finish{
 		Job: job, Execution: exec, Token: res.Token, Status: StatusOf(res.Outcome),
 		Permanent: res.Permanent, Snooze: res.Snooze, PauseJob: res.PauseJob,
-		Error: res.Error, Stack: res.Stack, HttpStatus: int32(res.HTTPStatus),
+		Error: ErrorText(res), Stack: res.Stack, HttpStatus: int32(res.HTTPStatus),
 		Output: res.Output, Truncated: res.Truncated, Stuck: res.Stuck,
 		Started: nanos(res.Started), Ended: nanos(ended),
 	}

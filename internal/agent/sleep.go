@@ -10,14 +10,5 @@ func SleepUntil(at *dispatch.Attempt, until int64) error {
 	return dispatch.RetryAfter(0, nil)
 }
 
-// CallAgain returns the error with which a handler gets another attempt at once, at no cost to its retries. That is a
-// postponement, which goes on in a paused job. Retry.MaxElapsed could refuse it, so such a job sleeps for no time instead.
-func (a *Agent) CallAgain(at *dispatch.Attempt) error {
-	if at.Tag.(*attemptState).retry.GetMaxElapsed() > 0 {
-		return SleepUntil(at, a.cfg.Now().UnixNano())
-	}
-	return dispatch.RetryAfter(0, nil)
-}
-
 // WokenFrom returns the end of the sleep from which an attempt continues, 0 if there is none.
 func WokenFrom(at *dispatch.Attempt) int64 { return at.Tag.(*attemptState).wokenFrom }

@@ -11,9 +11,7 @@ import (
 	"io/fs"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode"
 
 	"google.golang.org/protobuf/proto"
 
@@ -106,29 +104,6 @@ func As(rec *store.StepError, target any) bool {
 	return slices.ContainsFunc(rec.Values, func(v *store.ErrorValue) bool {
 		return v.Type == wanted && decode(v, target)
 	})
-}
-
-// Beginning returns as much of an error's text as SaysNothingNew needs.
-func Beginning(text string) string { return cut(text, shortText) }
-
-// SaysNothingNew reports whether an earlier text contains all words of a later one, except for words with digits. So
-// "1 payment failed: ann" is the same complaint as "2 payments failed: ann, bob", and "the database is down" is not.
-func SaysNothingNew(later, earlier string) bool {
-	later = cut(later, shortText/2) // if a list has become shorter, its end has moved forward
-	words := strings.FieldsFunc(later, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	return !slices.ContainsFunc(words, func(word string) bool {
-		return !strings.ContainsFunc(word, unicode.IsDigit) && !strings.Contains(earlier, word)
-	})
-}
-
-// Status returns the first word of a text that looks like the HTTP status of a failure, "" if there is none.
-func Status(text string) string {
-	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(" =:,()", r) }) {
-		if n, err := strconv.Atoi(word); err == nil && n >= 400 && n < 600 {
-			return word
-		}
-	}
-	return ""
 }
 
 // tree lists err and all that it wraps, in the order in which errors.As searches.

@@ -135,16 +135,3 @@ func TestFingerprintIsFrozen(t *testing.T) {
 		t.Errorf("the fingerprint is %#x", got)
 	}
 }
-
-func TestSaysNothingNew(t *testing.T) {
-	for later, want := range map[string]bool{
-		"run 9f: 1 payment failed: ann":       true,
-		"run 7a: 2 payments failed: bob, ann": true,
-		"run 7a: 2 payments failed: ann, eve": false,
-		"run 7a: the database is down":        false,
-	} {
-		if SaysNothingNew(later, "run 7a: 2 payments failed: ann, bob") != want {
-			t.Errorf("%q: want %t", later, want)
-		}
-	}
-}

@@ -65,7 +65,7 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			_ = e.decline(ctx, "wallet")
 			return errors.New("2 failed")
 		}},
-		{"the same own error after the fallback", "card wallet | card", func(ctx context.Context, e *effects) error {
+		{"an own error after the fallback", "card wallet |", func(ctx context.Context, e *effects) error {
 			_ = e.decline(ctx, "card")
 			_ = e.run(ctx, "wallet")
 			return rig.ErrBoom
@@ -207,7 +207,7 @@ func TestRedriveOnceTheHandlerReturnsTheError(t *testing.T) {
 			r.Must(err)
 		}
 		awaitEnd(r, id, chronos.StatusFailed)
-		all.want(r, "card notify | card | card")
+		all.want(r, "card notify | | card")
 	})
 }
 

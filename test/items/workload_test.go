@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -393,20 +392,19 @@ func (w *world) finish() {
 			outcome = 9
 		}
 	}
-	failure := w.newError()
 	switch outcome {
 	case 0, 1:
 		w.note("%v fails", x)
 		w.m.fail(x, false, now.Add(retryDelay))
-		a.result <- failure
+		a.result <- rig.ErrBoom
 	case 2:
 		w.note("%v fails, retry after %v", x, d)
 		w.m.fail(x, false, now.Add(d))
-		a.result <- chronos.RetryAfter(d, failure)
+		a.result <- chronos.RetryAfter(d, rig.ErrBoom)
 	case 3, 4:
 		w.note("%v fails for good", x)
 		w.m.fail(x, true, now)
-		a.result <- chronos.Permanent(failure)
+		a.result <- chronos.Permanent(rig.ErrBoom)
 	case 5:
 		w.note("%v is postponed by %v", x, d)
 		w.m.postpone(x, now.Add(d))
@@ -551,11 +549,4 @@ func (w *world) restore(s *chronos.Scheduler, o chronos.RestoreOptions) {
 		w.must(err)
 		return got.Status == chronos.StatusMissed
 	})
-}
-
-// newError returns an error in words that no earlier one has. After a redrive, an error that differs at most in its
-// numbers has failed steps repeated, which the model does not know.
-func (w *world) newError() error {
-	word := strings.Map(func(digit rune) rune { return digit - '0' + 'g' }, fmt.Sprint(len(w.history)))
-	return fmt.Errorf("%s has failed", word)
 }

@@ -168,6 +168,15 @@ var writeCalls = []writeCall{
 			return errOf(f.RedriveWith(ctx, f.pending, chronos.RedriveOptions{StartOver: true}))
 		},
 	},
+	{
+		name: "RedriveWith FailedSteps", level: raftfsm.Level9, refusal: chronos.ErrConflict,
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.RedriveWith(ctx, f.canceled, chronos.RedriveOptions{FailedSteps: true}))
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return errOf(f.RedriveWith(ctx, f.pending, chronos.RedriveOptions{FailedSteps: true}))
+		},
+	},
 	{name: "CancelAll", call: func(ctx context.Context, f *fixture) error {
 		return errOf(f.CancelAll(ctx, chronos.Query{Job: f.id("job")}))
 	}},

@@ -4988,8 +4988,9 @@ type Redrive struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
-	StartOver     bool                   `protobuf:"varint,3,opt,name=start_over,json=startOver,proto3" json:"start_over,omitempty"` // remove its checkpoint; from feature level 4 on
-	Queue         bool                   `protobuf:"varint,20,opt,name=queue,proto3" json:"queue,omitempty"`                         // if its job is busy, it waits for its turn; from feature level 5 on
+	StartOver     bool                   `protobuf:"varint,3,opt,name=start_over,json=startOver,proto3" json:"start_over,omitempty"`        // remove its checkpoint; from feature level 4 on
+	Queue         bool                   `protobuf:"varint,20,opt,name=queue,proto3" json:"queue,omitempty"`                                // if its job is busy, it waits for its turn; from feature level 5 on
+	FailedSteps   bool                   `protobuf:"varint,21,opt,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"` // repeat all steps that have failed; from feature level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5048,6 +5049,13 @@ func (x *Redrive) GetStartOver() bool {
 func (x *Redrive) GetQueue() bool {
 	if x != nil {
 		return x.Queue
+	}
+	return false
+}
+
+func (x *Redrive) GetFailedSteps() bool {
+	if x != nil {
+		return x.FailedSteps
 	}
 	return false
 }
@@ -6205,13 +6213,14 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x126\n" +
 	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12.\n" +
-	"\x03log\x18\x05 \x01(\v2\x1c.chronos.store.v1.AttemptLogR\x03log\"n\n" +
+	"\x03log\x18\x05 \x01(\v2\x1c.chronos.store.v1.AttemptLogR\x03log\"\x91\x01\n" +
 	"\aRedrive\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
 	"\n" +
 	"start_over\x18\x03 \x01(\bR\tstartOver\x12\x14\n" +
-	"\x05queue\x18\x14 \x01(\bR\x05queue\"\xeb\x01\n" +
+	"\x05queue\x18\x14 \x01(\bR\x05queue\x12!\n" +
+	"\ffailed_steps\x18\x15 \x01(\bR\vfailedSteps\"\xeb\x01\n" +
 	"\x06MakeUp\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x17\n" +

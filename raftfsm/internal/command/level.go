@@ -40,8 +40,11 @@ const (
 	// Level8 changes what a crash costs executions that have not failed, and those on standby. It also sheds outputs
 	// and the successes with keys if the disk needs their room, and keeps attempts away from a node with a full disk.
 	Level8 uint32 = 8
+	// Level9 lets a redrive repeat all failed steps, lets an edit reach a run that has failed after a step, and limits the
+	// results that a paused follower keeps.
+	Level9 uint32 = 9
 	// Level is the highest level that this program knows.
-	Level = Level8
+	Level = Level9
 )
 
 // ErrLevel means that only a newer program knows a state or a command.

@@ -14,7 +14,7 @@ const (
 	// FirstFormat is the format of a new store.
 	FirstFormat = 1
 	// NewestFormat is the newest format that this build reads.
-	NewestFormat = 8
+	NewestFormat = 9
 )
 
 // CheckFormat returns ErrFormat if a newer build wrote the data, because its records may have

@@ -2865,16 +2865,18 @@ type Execution struct {
 	Dismissed          bool   `protobuf:"varint,89,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                  // its end needs no repair. The query index reads ended records only up to field 90
 	DismissedBy        string `protobuf:"bytes,260,opt,name=dismissed_by,json=dismissedBy,proto3" json:"dismissed_by,omitempty"`
 	// From feature level 8 on.
-	LossesInRow   int32      `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
-	OutputShed    bool       `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
-	Obligation    Obligation `protobuf:"varint,272,opt,name=obligation,proto3,enum=chronos.store.v1.Obligation" json:"obligation,omitempty"`
-	OwedSince     int64      `protobuf:"varint,273,opt,name=owed_since,json=owedSince,proto3" json:"owed_since,omitempty"`         // its time in owed/, from which its age counts; 0 = it is not there
-	RangeTimings  []*Timing  `protobuf:"bytes,274,rep,name=range_timings,json=rangeTimings,proto3" json:"range_timings,omitempty"` // that have the due times of a range with more than one, newest first
-	PayloadKept   bool       `protobuf:"varint,275,opt,name=payload_kept,json=payloadKept,proto3" json:"payload_kept,omitempty"`   // payloads/{job}/{exec} has the shared payload with which it has begun its checkpoint
-	HeadStart     int64      `protobuf:"varint,276,opt,name=head_start,json=headStart,proto3" json:"head_start,omitempty"`         // its first attempt ranks as if it had waited so much longer
-	ParentBytes   uint32     `protobuf:"varint,277,opt,name=parent_bytes,json=parentBytes,proto3" json:"parent_bytes,omitempty"`   // of the parents that a pause has skipped
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LossesInRow  int32      `protobuf:"varint,270,opt,name=losses_in_row,json=lossesInRow,proto3" json:"losses_in_row,omitempty"` // since an attempt last reported a result, or lasted a day
+	OutputShed   bool       `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
+	Obligation   Obligation `protobuf:"varint,272,opt,name=obligation,proto3,enum=chronos.store.v1.Obligation" json:"obligation,omitempty"`
+	OwedSince    int64      `protobuf:"varint,273,opt,name=owed_since,json=owedSince,proto3" json:"owed_since,omitempty"`         // its time in owed/, from which its age counts; 0 = it is not there
+	RangeTimings []*Timing  `protobuf:"bytes,274,rep,name=range_timings,json=rangeTimings,proto3" json:"range_timings,omitempty"` // that have the due times of a range with more than one, newest first
+	PayloadKept  bool       `protobuf:"varint,275,opt,name=payload_kept,json=payloadKept,proto3" json:"payload_kept,omitempty"`   // payloads/{job}/{exec} has the shared payload with which it has begun its checkpoint
+	HeadStart    int64      `protobuf:"varint,276,opt,name=head_start,json=headStart,proto3" json:"head_start,omitempty"`         // its first attempt ranks as if it had waited so much longer
+	ParentBytes  uint32     `protobuf:"varint,277,opt,name=parent_bytes,json=parentBytes,proto3" json:"parent_bytes,omitempty"`   // of the parents that a pause has skipped
+	// From feature level 9 on.
+	RepeatsFailedSteps bool `protobuf:"varint,280,opt,name=repeats_failed_steps,json=repeatsFailedSteps,proto3" json:"repeats_failed_steps,omitempty"` // its last redrive keeps no error of a step
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3605,6 +3607,13 @@ func (x *Execution) GetParentBytes() uint32 {
 		return x.ParentBytes
 	}
 	return 0
+}
+
+func (x *Execution) GetRepeatsFailedSteps() bool {
+	if x != nil {
+		return x.RepeatsFailedSteps
+	}
+	return false
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -4457,9 +4466,9 @@ func (x *Checkpoint) GetFormat() uint32 {
 // Steps is the data of a checkpoint that has format 1. A handler writes back the fields that it does not know.
 type Steps struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`                               // oldest first; each name occurs once
-	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"`                     // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
-	OwnFailure    *OwnFailure            `protobuf:"bytes,3,opt,name=own_failure,json=ownFailure,proto3" json:"own_failure,omitempty"` // absent if no step has failed, or if only older releases have saved the steps
+	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`           // oldest first; each name occurs once
+	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"` // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
+	OwnFailure    *OwnFailure            `protobuf:"bytes,3,opt,name=own_failure,json=ownFailure,proto3" json:"own_failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4515,16 +4524,15 @@ func (x *Steps) GetOwnFailure() *OwnFailure {
 	return nil
 }
 
-// OwnFailure says where a handler has returned an error that wraps no error of a step. It is empty if the handler has
-// not done that, or has got further since.
+// OwnFailure is what the release of feature level 8 notes about a handler's error. Later releases ignore it.
 type OwnFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempt       int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	Steps         int32                  `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`                                // how many steps and sleeps that attempt had begun
-	Repeating     bool                   `protobuf:"varint,3,opt,name=repeating,proto3" json:"repeating,omitempty"`                        // it has failed there again after a redrive, so its failed steps are repeated one by one
-	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`                                   // the beginning of the error; "" = unknown
-	Finished      int32                  `protobuf:"varint,5,opt,name=finished,proto3" json:"finished,omitempty"`                          // how many steps and sleeps were saved without an error
-	NumbersVary   bool                   `protobuf:"varint,6,opt,name=numbers_vary,json=numbersVary,proto3" json:"numbers_vary,omitempty"` // the attempt before had the same error with other numbers, although as many steps had finished
+	Steps         int32                  `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`
+	Repeating     bool                   `protobuf:"varint,3,opt,name=repeating,proto3" json:"repeating,omitempty"`
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	Finished      int32                  `protobuf:"varint,5,opt,name=finished,proto3" json:"finished,omitempty"`
+	NumbersVary   bool                   `protobuf:"varint,6,opt,name=numbers_vary,json=numbersVary,proto3" json:"numbers_vary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8541,7 +8549,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x8e\x1b\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xc1\x1b\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8669,7 +8677,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fpayload_kept\x18\x93\x02 \x01(\bR\vpayloadKept\x12\x1e\n" +
 	"\n" +
 	"head_start\x18\x94\x02 \x01(\x03R\theadStart\x12\"\n" +
-	"\fparent_bytes\x18\x95\x02 \x01(\rR\vparentBytes\"5\n" +
+	"\fparent_bytes\x18\x95\x02 \x01(\rR\vparentBytes\x121\n" +
+	"\x14repeats_failed_steps\x18\x98\x02 \x01(\bR\x12repeatsFailedSteps\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

@@ -1887,6 +1887,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RepeatsFailedSteps {
+		i--
+		if m.RepeatsFailedSteps {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.ParentBytes != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ParentBytes))
 		i--
@@ -7916,6 +7928,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.ParentBytes != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ParentBytes))
+	}
+	if m.RepeatsFailedSteps {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16894,6 +16909,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 280:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RepeatsFailedSteps", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.RepeatsFailedSteps = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
