@@ -733,8 +733,8 @@ func (s *Scheduler) readLogs(ctx context.Context, id string) ([]*store.AttemptLo
 
 // Payload returns the payload of a trigger (TriggerRequest.Payload). It is kept while the execution is unfinished, and
 // afterwards if Redrive can use it. Otherwise, as after a success, Payload returns nil. It also returns nil for an
-// execution that uses its job's payload. For the run of a group's schedule, it returns the payload that the schedule
-// has now.
+// execution that uses its job's payload. For the run of a group's schedule, it returns the payload that a
+// further attempt would get.
 func (s *Scheduler) Payload(ctx context.Context, executionID string) (payload []byte, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -751,7 +751,7 @@ func (s *Scheduler) Payload(ctx context.Context, executionID string) (payload []
 		if x == nil {
 			return noExecution(executionID)
 		}
-		stored, err := r.Payload(job, store.PayloadKeyOf(exec, x))
+		stored, err := r.PayloadOf(job, exec, x)
 		if stored != nil {
 			payload = append([]byte{}, stored.Data...) // an empty payload is not nil
 		}

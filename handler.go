@@ -161,11 +161,11 @@ func (c *handlerCall) fail(err error) { c.readErr.CompareAndSwap(nil, &err) }
 func (c *handlerCall) run(h Handler) error {
 	x := executionOf(c.attempt, c.node.name)
 	x.LastAttempt = c.node.agent.IsLast(c.attempt)
-	x.Payload = c.attempt.Payload
-	if allowance.ClaimOf(c.attempt) == nil { // it has not loaded a copy of its own
-		x.Payload = bytes.Clone(x.Payload)
+	var err error
+	if x.Payload, err = c.payload(); err != nil {
+		return fmt.Errorf("taking the edited payload: %w", err)
 	}
-	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
+	err = h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	c.endWith(err)
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err) // before afterSteps, whose request for a sleep would hide it
@@ -174,6 +174,25 @@ func (c *handlerCall) run(h Handler) error {
 		agent.NoteUndecodable(c.attempt)
 	}
 	return err
+}
+
+// payload returns the handler's own copy of the payload. It commits an edited one first, so that the execution keeps it
+// however the attempt ends.
+func (c *handlerCall) payload() ([]byte, error) {
+	edited, err := c.node.agent.EditedPayload(c.attempt)
+	switch {
+	case err != nil:
+		return nil, err
+	case edited != nil:
+		const waitsForRoom = true // an error would use up an attempt
+		err := c.persist(c.ctx, waitsForRoom, func() error {
+			return c.node.commit(c.ctx, commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: edited}})
+		})
+		return bytes.Clone(edited.Payload), err
+	case allowance.ClaimOf(c.attempt) == nil: // it has not loaded a copy of its own
+		return bytes.Clone(c.attempt.Payload), nil
+	}
+	return c.attempt.Payload, nil
 }
 
 // mayDecline reports whether a handler has failed because it cannot decode its data, so that another node may
@@ -248,8 +267,8 @@ type Saved struct {
 // gives up after two seconds then.
 //
 // The checkpoint is removed when the execution has succeeded. Otherwise it stays as long as the
-// execution's record: Redrive continues from it, and RedriveWith can start over. As long as the checkpoint stays, the
-// execution keeps its payload, whatever an edit gives its job or schedule.
+// execution's record: Redrive continues from it, and RedriveWith can start over. As long as the checkpoint stays, an
+// edit of the job's or schedule's payload reaches the execution only after a failed attempt.
 //
 // An execution has either a checkpoint or steps (Step).
 func Checkpoint(ctx context.Context, data []byte) error {
@@ -290,15 +309,21 @@ func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) 
 	c.countSaved(body.Data)
 	ctx, cancel := c.outliveAttemptBriefly(ctx)
 	defer cancel()
+	waitsForRoom := body.Format == store.FormatSteps
+	return c.persist(ctx, waitsForRoom, func() error { return c.node.commitCheckpoint(ctx, body, &c.shared) })
+}
+
+// persist repeats a write of the attempt while there is no leader.
+func (c *handlerCall) persist(ctx context.Context, waitsForRoom bool, write func() error) error {
 	for {
 		if c.node.agent.IsRemoved(c.attempt) {
 			return fmt.Errorf("%w: execution %s was removed", ErrFenced, c.attempt.ID)
 		}
-		err := c.node.commitCheckpoint(ctx, body, &c.shared)
+		err := write()
 		if err == nil || errors.Is(err, ErrFenced) {
 			return err
 		}
-		if !errors.Is(err, ErrNoLeader) && (!errors.Is(err, ErrDiskFull) || body.Format != store.FormatSteps) {
+		if !errors.Is(err, ErrNoLeader) && (!errors.Is(err, ErrDiskFull) || !waitsForRoom) {
 			return c.wrapIfRevoked(err)
 		}
 		select {
@@ -497,18 +522,22 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 	return c.node.parents(ctx, c.attempt.ID)
 }
 
-// commitCheckpoint tries once to commit a checkpoint. It does without beginCall, because a handler may save
-// one while Close waits for it.
-func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint, shared *agent.SharedPayload) error {
+// commit tries once to commit some commands of an attempt. It does without beginCall, because a handler may write while
+// Close waits for it.
+func (n *handlerNode) commit(ctx context.Context, need commit.Need, cmds ...*raftfsm.Command) error {
 	c := n.commits.Call("")
 	c.Source = raftfsm.FromHandler
+	return c.CommitEach(ctx, commit.FixedAll(need, cmds, func(_ int, o commit.Outcome) error { return o.Err }))
+}
+
+// commitCheckpoint tries once to commit a checkpoint.
+func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint, shared *agent.SharedPayload) error {
 	cmds := []*raftfsm.Command{{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}}
 	keep := shared.Command(n.commits.Node().Level())
 	if keep != nil {
 		cmds = []*raftfsm.Command{keep, cmds[0]}
 	}
-	need := commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}
-	err := c.CommitEach(ctx, commit.FixedAll(need, cmds, func(_ int, o commit.Outcome) error { return o.Err }))
+	err := n.commit(ctx, commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, cmds...)
 	if keep != nil && err == nil {
 		shared.NoteKept()
 	}

@@ -107,7 +107,7 @@ func (s payloadSource) readShared(r *store.Reader) ([]byte, error) {
 	return readJobPayload(r, s.attempt.Job, s.jobVersion)
 }
 
-// readOwnPayload reads the payload of an execution. It does not change while a node has an attempt.
+// readOwnPayload reads the payload of an execution. While a node has an attempt, only that attempt changes it.
 func readOwnPayload(r *store.Reader, at *dispatch.Attempt) ([]byte, error) {
 	job, exec, _ := store.SplitID(at.ID)
 	p, err := r.Payload(job, exec)

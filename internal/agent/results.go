@@ -60,6 +60,7 @@ type attemptState struct {
 	wokenFrom   int64 // see WokenFrom
 
 	redrive   store.LastRedrive
+	mayRenew  bool                   // see store.MayRenewPayload
 	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
 	judged  sync.Once

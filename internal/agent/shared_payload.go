@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"hash/maphash"
 	"sync/atomic"
 
@@ -47,3 +48,24 @@ func (p *SharedPayload) Command(level uint32) *raftfsm.Command {
 
 // NoteKept notes that the command is committed.
 func (p *SharedPayload) NoteKept() { p.isKept.Store(true) }
+
+// EditedPayload returns the command that gives an attempt after a failure the payload of an edit, in place of its
+// execution's copy. It returns nil if the attempt goes on with that copy.
+func (a *Agent) EditedPayload(at *dispatch.Attempt) (*raftfsm.KeepPayload, error) {
+	if !at.Tag.(*attemptState).mayRenew {
+		return nil, nil
+	}
+	job, exec, _ := store.SplitID(at.ID)
+	var renewed *store.Payload
+	err := a.node.Store().View(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if x != nil {
+			renewed, err = r.RenewedPayload(job, exec, x)
+		}
+		return err
+	})
+	if renewed == nil || bytes.Equal(renewed.Data, at.Payload) {
+		return nil, err
+	}
+	return &raftfsm.KeepPayload{Job: job, Execution: exec, Token: at.Token, Payload: renewed.Data, Replace: true}, nil
+}

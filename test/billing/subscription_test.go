@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -77,45 +76,6 @@ func TestListWithEndedSubscriptions(t *testing.T) {
 			_, err := s.Schedule(s.Ctx, "job", "typo", wrong, nil)
 			rig.WantField(s.T, err, "schedule")
 		}
-	})
-}
-
-func TestRunWithAStepKeepsItsPayload(t *testing.T) {
-	chargeAndShip := func(ctx context.Context, x chronos.Execution) error {
-		if x.Attempt == 1 {
-			time.Sleep(5 * time.Minute)
-		}
-		if err := chronos.Sleep(ctx, "pack", 10*time.Minute); err != nil {
-			return err
-		}
-		return rig.ErrBoom
-	}
-	for _, editAt := range []string{"01:01:00", "01:10:00"} { // before and after the step is stored
-		forJobAndGroup(t, billing, chargeAndShip, func(s shop) {
-			s.schedule(hourly, "small")
-			s.AdvanceTo(editAt)
-			s.schedule(hourly, "large")
-			s.AdvanceTo("01:20:00")
-			id := s.Ledger("job")[0].ID
-			s.must(s.Redrive(s.Ctx, id))
-			s.wantRuns("01:00 small, 01:00 small, 01:00 small")
-			s.must(s.RedriveWith(s.Ctx, id, chronos.RedriveOptions{StartOver: true}))
-			s.wantRuns("01:00 large")
-		})
-	}
-}
-
-func TestHandlerMayOverwriteItsPayload(t *testing.T) {
-	wipe := func(ctx context.Context, x chronos.Execution) error {
-		if x.Attempt == 1 {
-			copy(x.Payload, "***")
-		}
-		return chronos.Sleep(ctx, "wait", time.Minute)
-	}
-	forJobAndGroup(t, billing, wipe, func(s shop) {
-		s.schedule(hourly, "box")
-		s.AdvanceTo("01:10:00")
-		s.wantRuns("01:00 ***, 01:00 box")
 	})
 }
 

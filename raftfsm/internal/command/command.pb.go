@@ -5171,6 +5171,7 @@ type KeepPayload struct {
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
 	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	Payload       []byte                 `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
+	Replace       bool                   `protobuf:"varint,5,opt,name=replace,proto3" json:"replace,omitempty"` // it takes the place of the one that an earlier attempt has kept; from feature level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5231,6 +5232,13 @@ func (x *KeepPayload) GetPayload() []byte {
 		return x.Payload
 	}
 	return nil
+}
+
+func (x *KeepPayload) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
@@ -6231,12 +6239,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"lastBefore\x12\x1f\n" +
 	"\vfirst_after\x18\a \x01(\x03R\n" +
 	"firstAfter\x12!\n" +
-	"\fmany_parents\x18\b \x01(\bR\vmanyParents\"m\n" +
+	"\fmany_parents\x18\b \x01(\bR\vmanyParents\"\x87\x01\n" +
 	"\vKeepPayload\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x18\n" +
-	"\apayload\x18\x04 \x01(\fR\apayload\"\t\n" +
+	"\apayload\x18\x04 \x01(\fR\apayload\x12\x18\n" +
+	"\areplace\x18\x05 \x01(\bR\areplace\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +

@@ -129,8 +129,8 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, saved)
 }
 
-// keepPayload keeps later edits from changing the payload of an execution that is about to save its first checkpoint.
-// Only the attempt knows which payload it has got, because an edit may have come since.
+// keepPayload keeps later edits from changing the payload of an execution that is about to save its first checkpoint,
+// or takes an edit after a failure. Only the attempt knows which payload it has got, because an edit may have come since.
 func (e *entry) keepPayload(c *command.KeepPayload) (*command.Result, error) {
 	x, err := e.tx.Execution(c.Job, c.Execution)
 	switch {
@@ -138,7 +138,7 @@ func (e *entry) keepPayload(c *command.KeepPayload) (*command.Result, error) {
 		return nil, err
 	case !isCurrentAttempt(x, c.Token):
 		return fenced(c.Token), nil
-	case x.HasPayload || x.PayloadKept:
+	case x.HasPayload, x.PayloadKept && !c.Replace:
 		return &command.Result{}, nil
 	}
 	x.PayloadKept = true

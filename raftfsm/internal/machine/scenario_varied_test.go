@@ -375,7 +375,8 @@ func (v *varied) repair() *command.Command {
 	case v.mayMakeUp(one.x):
 		return v.makeUp(job, one)
 	case one.x.Wait == onNode && v.level() >= command.Level8 && v.oneIn(4):
-		return &command.Command{Body: &command.Command_KeepPayload{KeepPayload: &command.KeepPayload{Job: job, Execution: one.exec, Token: one.x.Token}}}
+		keep := &command.KeepPayload{Job: job, Execution: one.exec, Token: one.x.Token, Replace: v.level() >= command.Level9}
+		return &command.Command{Body: &command.Command_KeepPayload{KeepPayload: keep}}
 	case !isUnfinished(one.x):
 		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: one.exec, StartOver: v.oneIn(3), Queue: v.oneIn(2)}}}
 	case QueuedAfter(one.x, v.now) || v.oneIn(20):
