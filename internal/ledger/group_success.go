@@ -10,10 +10,15 @@ import (
 // is none.
 func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error) {
 	var x, named *store.Execution
+	var schedule *store.GroupSchedule
 	err := s.View(func(r *store.Reader) (err error) {
-		if x, err = r.Execution(job, exec); x != nil {
-			named, err = r.Execution(job, x.PreviousSuccessUpTo)
+		if x, err = r.Execution(job, exec); x == nil {
+			return err
 		}
+		if named, err = r.Execution(job, x.PreviousSuccessUpTo); err != nil {
+			return err
+		}
+		schedule, err = r.GroupSchedule(job, x.Group)
 		return err
 	})
 	if x == nil || err != nil {
@@ -25,7 +30,10 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	if isOwn(named) && !named.OutputShed {
 		return Row{Exec: x.PreviousSuccessUpTo, Record: named}, nil
 	}
-	// The group had no schedule when it last succeeded, or has none now.
+	hasSchedule := schedule != nil && !schedule.Removed
+	if hasSchedule || store.IsGroupRun(x) { // a schedule names its own success, and earlier ones may be another account's
+		return Row{}, nil
+	}
 	succeeded := &Statuses{Final: []store.Status{store.Status_STATUS_SUCCEEDED}}
 	q := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
 	if len(x.History) > 0 { // all attempts get the same

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -40,6 +41,54 @@ func TestPreviousSuccessIsNeverAnothers(t *testing.T) {
 		wantCursor("ada", "of ada")
 		wantCursor("", "of ")
 	})
+}
+
+func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
+	for script, want := range map[string]string{ // the previous success of each call
+		"old run run new run":           "- old old",
+		"old run leave new run run":     "- - new",
+		"old run leave new item run":    "- - new",
+		"item new run":                  "- -",
+		"old begin leave new run run":   "- - new",
+		"old run leave new begin leave": "- -",
+		"old run begin leave item":      "- old old",
+	} {
+		t.Run(script, func(t *testing.T) {
+			var cursors []string
+			sync := func(ctx context.Context, x chronos.Execution) error {
+				time.Sleep(time.Minute)
+				last, ok := chronos.PreviousSuccess(ctx)
+				if !ok {
+					last.Output = []byte("-")
+				}
+				cursors = append(cursors, string(last.Output))
+				chronos.SetOutput(ctx, x.Payload)
+				return nil
+			}
+			inShop(t, chronos.Job{}, sync, func(s shop) {
+				for word := range strings.FieldsSeq(script) {
+					untilDue := time.Until(time.Now().Truncate(time.Hour).Add(time.Hour))
+					switch word {
+					case "old":
+						s.of("ada").schedule(hourly, word)
+					case "new":
+						s.of("ada").schedule(chronos.Every(time.Hour), word)
+					case "leave":
+						s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+					case "begin":
+						pass(untilDue + time.Second)
+					case "run":
+						pass(untilDue + 5*time.Minute)
+					case "item":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada"})
+						pass(5 * time.Minute)
+					}
+				}
+				pass(5 * time.Minute)
+				rig.WantSame(s.T, "cursors", cursors, strings.Fields(want))
+			})
+		})
+	}
 }
 
 func TestOneCustomerDoesNotPauseTheJob(t *testing.T) {

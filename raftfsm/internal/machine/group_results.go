@@ -44,7 +44,8 @@ func (e *entry) keepAsLastResult(job *jobState, exec string, x *store.Execution)
 	earlier := keptBy(g)
 	g.State.LastEnd = e.now
 	g.LastResult = exec
-	if x.Status == store.Status_STATUS_SUCCEEDED {
+	isOfFormer := store.IsGroupRun(x) && store.HasLeft(g, exec, x) && e.follows(successStaysWithItsSchedule)
+	if x.Status == store.Status_STATUS_SUCCEEDED && !isOfFormer {
 		g.State.NewestSuccesses = e.withSuccess(g.State.NewestSuccesses, exec, func(string) {})
 	}
 	x.KeptForGroup = true

@@ -264,6 +264,12 @@ const (
 	debounceHasOwnDeadline
 )
 
+// The rules of feature level 9.
+const (
+	// The run of a removed schedule is no previous success for its group's next schedule.
+	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
+)
+
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)
