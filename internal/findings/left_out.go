@@ -83,6 +83,10 @@ func (l *look) checkOwed(j *job) {
 	if t.origin == store.Origin_ORIGIN_FOLLOW {
 		noun = "result"
 	}
+	why := whyLeftOut[t.reason]
+	if t.reason == store.Reason_REASON_PAUSED && t.last == j.state.ReturnedAt {
+		why = "while it was not in the program"
+	}
 	all := j.id + " --all --never-ran --owed"
 	repair := redriveOrDismiss(all)
 	switch {
@@ -95,7 +99,7 @@ func (l *look) checkOwed(j *job) {
 	}
 	l.add(&Finding{
 		Code: Dropped, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), Repair: repair, isOwed: true,
-		Text: sentence("job %s has left out %s %s, and no later run has made up for that", j.id, l.amount(t, noun), whyLeftOut[t.reason]),
+		Text: sentence("job %s has left out %s %s, and no later run has made up for that", j.id, l.amount(t, noun), why),
 	})
 }
 

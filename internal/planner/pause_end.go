@@ -43,7 +43,7 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	case def.FixedDelay > 0 && nextDueAtPause == st.PauseUntil:
 		countFrom = time.Unix(0, nextDueAtPause-def.FixedDelay)
 	case def.FixedDelay > 0:
-		countFrom = time.Unix(0, st.PauseUntil)
+		countFrom = time.Unix(0, max(st.PauseUntil, st.ReturnedAt)) // an absence from the program prolongs the pause
 	case stoppedAt > st.PauseUntil: // earlier due times have a record, or are from before an edit
 		countFrom = time.Unix(0, min(stoppedAt-1, now.UnixNano()))
 	}

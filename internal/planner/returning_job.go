@@ -5,11 +5,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
 // AfterReturn is AfterPut for a job of the program's code. If Chronos has retired or removed the job, it returns as the
-// same job, whose due times have passed as in an outage.
+// same job, and skips the due times of its absence as after a pause.
 func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	var from uint64
 	if old.Job == nil || store.IsRetired(old.Job.Definition) {
@@ -26,9 +27,37 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 			return DueAfterPut{}, err
 		}
 	}
+	if from == 0 {
+		return d.AfterPut(job, def, old, startOver, now)
+	}
+	skipped, old, err := d.skipAbsence(job, old, now)
+	if err != nil {
+		return DueAfterPut{}, err
+	}
 	due, err := d.AfterPut(job, def, old, startOver, now)
+	due.Missed = skipped // the edit itself finds no due time that has passed
 	due.ReturnsFrom = from
 	return due, err
+}
+
+// skipAbsence returns the due times that have passed since a job's retirement, and the job once it has skipped them.
+func (d *DueTimes) skipAbsence(id string, job StoredJob, now time.Time) (skipped *raftfsm.Span, _ StoredJob, _ error) {
+	if job.Due() == 0 || job.Due() > now.UnixNano() {
+		return nil, job, nil
+	}
+	paused := job
+	paused.State = proto.CloneOf(job.State)
+	paused.State.Paused = true
+	paused.State.PauseUntil = 0
+	resume, err := d.Resume(id, paused, now)
+	if err != nil {
+		return nil, job, err
+	}
+	job.State = proto.CloneOf(job.State)
+	job.State.NextDue = resume.NextDue
+	job.State.PausedDue = resume.NextDue
+	job.State.LastDue = max(job.State.LastDue, resume.Paused.GetTo())
+	return resume.Paused, job, nil
 }
 
 // readAbsent reads a job that is retired or has removed itself. For any other, it returns nil.
@@ -62,7 +91,8 @@ func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, 
 	}
 	st = proto.CloneOf(st)
 	st.Paused = st.Paused || st.WasPaused
-	if v.Definition.Schedule != "" && !maxRunsUsedUp(v.Definition, st) {
+	delayAwaitsRun := v.Definition.FixedDelay > 0 && st.Active > 0
+	if v.Definition.Schedule != "" && !delayAwaitsRun && !maxRunsUsedUp(v.Definition, st) {
 		if sched, invalid := d.Schedules.Get(v.Definition.Schedule, id); invalid == nil {
 			st.NextDue = nextAfter(sched, retiredAt)
 			st.PausedDue = st.NextDue
@@ -72,7 +102,8 @@ func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, 
 	return StoredJobOf(r, id, &store.Job{Generation: rec.Generation, Version: n, CreatedAt: rec.CreatedAt, UpdatedAt: v.At, Definition: v.Definition}, st)
 }
 
-// afterReturn lets the absence of a job from the program's code count as an outage.
+// afterReturn lets the absence of a job from the program's code count as an outage for the due times that its return has
+// not skipped: those of its groups, and its own if an older release has brought it back.
 func (t present) afterReturn(ofJob *store.Schedule) present {
 	t.outageEnd = max(t.outageEnd, min(ofJob.ReturnedAt, t.now))
 	return t

@@ -3,6 +3,7 @@ package billing
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -131,27 +132,135 @@ func TestRetentionEndsTheIdentity(t *testing.T) {
 	})
 }
 
-func TestRollbackIsAnOutage(t *testing.T) {
+func TestAbsenceIsAPause(t *testing.T) {
 	for name, c := range map[string]struct {
-		job  chronos.Job
-		want int
+		job          chronos.Job
+		ran, skipped int
+		owed, next   string
 	}{
-		"all":        {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, 4},
-		"latest":     {chronos.Job{Schedule: hourly}, 2},
-		"skip":       {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireSkip}, 1},
-		"MaxRuns":    {chronos.Job{Schedule: hourly, MaxRuns: 1}, 1},
-		"date":       {chronos.Job{Schedule: chronos.At(rig.At("02:00:00"))}, 1},
-		"past date":  {chronos.Job{Schedule: chronos.At(rig.At("01:00:00"))}, 1},
-		"last date":  {chronos.Job{Schedule: chronos.At(rig.At("02:00:00")), RemoveAfter: true}, 1},
-		"with delay": {chronos.Job{Schedule: chronos.After(time.Hour)}, 2},
+		"all":        {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, 1, 3, "3 due times while it was not in the", "05:00"},
+		"latest":     {chronos.Job{Schedule: hourly}, 1, 3, "", "05:00"},
+		"earliest":   {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireEarliest}, 1, 3, "", "05:00"},
+		"skip":       {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireSkip}, 1, 3, "", "05:00"},
+		"MaxRuns":    {chronos.Job{Schedule: hourly, MaxRuns: 1}, 1, 0, "", "00:00"},
+		"date":       {chronos.Job{Schedule: chronos.At(rig.At("04:29:00"))}, 0, 1, "1 due time", "00:00"},
+		"past date":  {chronos.Job{Schedule: chronos.At(rig.At("01:00:00"))}, 1, 0, "", "00:00"},
+		"last date":  {chronos.Job{Schedule: chronos.At(rig.At("04:29:00")), RemoveAfter: true}, 0, 1, "1 due time", "00:00"},
+		"with delay": {chronos.Job{Schedule: chronos.After(time.Hour)}, 1, 1, "", "05:30"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inProgram(t, c.job, rig.Succeed, func(p *program) {
 				p.AdvanceTo("01:30:00")
 				p.rollBack(3 * time.Hour)
-				p.wantSuccesses(c.want)
+				p.wantSuccesses(c.ran)
+				p.wantOwed(c.owed)
+				job, _ := p.Get(p.Ctx, "job") // RemoveAfter leaves none
+				if next := job.State.NextDue.Format("15:04"); next != c.next {
+					p.T.Errorf("it is due at %s, want %s", next, c.next)
+				}
 				p.rollBack(5 * time.Minute)
-				p.wantSuccesses(c.want)
+				p.wantSuccesses(c.ran)
+				p.wantRedriven(neverRan, c.skipped)
+				p.wantSuccesses(c.ran + c.skipped)
+				p.wantOwed("")
+			})
+		})
+	}
+}
+
+func TestJobReturnsWithAnotherSchedule(t *testing.T) {
+	for _, edited := range []func() chronos.Schedule{
+		func() chronos.Schedule { return chronos.Cron("0 */2 * * *") },
+		func() chronos.Schedule { return chronos.Schedule{} },
+		dailyFromNow,
+	} {
+		inProgram(t, chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, rig.Succeed, func(p *program) {
+			p.StopFor(time.Second)
+			p.start(false)
+			p.StopFor(150 * time.Minute)
+			p.job.Schedule = edited()
+			p.start(true)
+			p.wantSuccesses(0)
+			p.wantRedriven(neverRan, 2)
+		})
+	}
+}
+
+func TestPauseEndsDuringAnAbsence(t *testing.T) {
+	for _, schedule := range []chronos.Schedule{hourly, chronos.After(time.Hour)} {
+		inProgram(t, chronos.Job{Schedule: schedule}, rig.Succeed, func(p *program) {
+			p.Must(p.PauseWith(p.Ctx, "job", chronos.PauseOptions{Until: rig.At("00:30:00")}))
+			p.rollBack(150 * time.Minute)
+			p.wantSuccesses(0)
+			pass(time.Hour)
+			p.wantSuccesses(1)
+		})
+	}
+}
+
+func TestAbsenceSkipsNoDelayThatHasNotBegun(t *testing.T) {
+	nap := func(ctx context.Context, _ chronos.Execution) error { return chronos.Sleep(ctx, "nap", time.Hour) }
+	inProgram(t, chronos.Job{Schedule: chronos.After(time.Hour)}, nap, func(p *program) {
+		p.AdvanceTo("01:30:00")
+		p.rollBack(3 * time.Hour)
+		p.wantSuccesses(1)
+		p.wantRedriven(neverRan, 0)
+		pass(2 * time.Hour)
+		p.wantSuccesses(2)
+	})
+}
+
+func TestAbsenceIsAnOutageForCustomers(t *testing.T) {
+	inProgram(t, billing, rig.Succeed, func(p *program) {
+		p.of("ada").schedule(hourly, "1")
+		p.rollBack(150 * time.Minute)
+		p.wantSuccesses(2)
+	})
+}
+
+func TestReturnEndsThePauseOfOldFailures(t *testing.T) {
+	failOnTrigger := func(_ context.Context, x chronos.Execution) error {
+		if x.Origin == chronos.OriginTrigger {
+			return rig.ErrBoom
+		}
+		return nil
+	}
+	for script, runs := range map[string]int{ // the job is back for 03:00 and 04:00
+		"fail":                   2,
+		"pause fail":             0,
+		"fail pause":             0,
+		"fail pause-all":         0,
+		"fail pause resume fail": 2,
+		"00:30:00 fail":          2,
+		"03:30:00 fail":          1,
+		"fail 03:30:00":          1,
+		"fail item":              0,
+		"fail customer":          0,
+	} {
+		t.Run(script, func(t *testing.T) {
+			inProgram(t, chronos.Job{Schedule: hourly, PauseAfterFailures: 1}, failOnTrigger, func(p *program) {
+				for word := range strings.FieldsSeq(script) {
+					switch word {
+					case "fail":
+						p.MustTrigger("job", chronos.TriggerRequest{})
+					case "pause":
+						p.Must(p.Pause(p.Ctx, "job", ""))
+					case "pause-all":
+						p.must(p.PauseAll(p.Ctx, chronos.Selector{}, ""))
+					case "resume":
+						p.Must(p.Resume(p.Ctx, "job"))
+					case "item":
+						p.MustTrigger("job", chronos.TriggerRequest{At: rig.At("09:00:00")})
+					case "customer":
+						p.of("ada").schedule(hourly, "1")
+					default:
+						p.Must(p.PauseWith(p.Ctx, "job", chronos.PauseOptions{Until: rig.At(word)}))
+					}
+					pass(time.Second)
+				}
+				p.rollBack(150 * time.Minute)
+				p.AdvanceTo("04:10:00")
+				p.wantSuccesses(runs)
 			})
 		})
 	}
@@ -162,6 +271,8 @@ func TestRollbackKeepsABillInItsRetries(t *testing.T) {
 	inProgram(t, job, failFirst, func(p *program) {
 		p.AdvanceTo("01:01:00")
 		p.rollBack(2 * time.Hour)
+		p.wantSuccesses(1)
+		p.wantRedriven(neverRan, 2)
 		pass(30 * time.Minute)
 		p.wantSuccesses(3)
 	})
@@ -171,6 +282,7 @@ func TestRollbackKeepsASkip(t *testing.T) {
 	inProgram(t, chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, rig.Succeed, func(p *program) {
 		p.Must(p.SkipRun(p.Ctx, "job", rig.At("01:00:00")))
 		p.rollBack(150 * time.Minute)
+		p.wantRedriven(neverRan, 1)
 		p.wantSuccesses(1)
 	})
 }

@@ -268,6 +268,8 @@ const (
 const (
 	// The run of a removed schedule is no previous success for its group's next schedule.
 	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
+	// A job that returns to the code ends the pause that it gave itself, and so notes a requested pause under that one.
+	returnEndsSelfPause
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -15,6 +16,9 @@ import (
 func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err error) {
 	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
 	switch {
+	case c.InForce(job.state) && showsSelfPause(job.state) && e.follows(returnEndsSelfPause):
+		job.state.CoveredPauseUntil = forever
+		return &command.Result{Version: job.version()}, e.saveJob(job)
 	case c.InForce(job.state):
 		return &command.Result{Version: job.version()}, nil
 	case job.state.Paused:
@@ -94,11 +98,22 @@ func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	if job.state.PauseUntil == never {
 		return nil
 	}
+	if e.follows(returnEndsSelfPause) {
+		job.state.CoveredPauseUntil = job.state.PauseUntil
+	}
 	if err := e.recordPause(job, actor, note); err != nil {
 		return err
 	}
 	e.restartSuccessTimer(job) // the user's pause kept the job from becoming overdue; this one must not
 	return e.setPauseEnd(job, never)
+}
+
+// forever is the CoveredPauseUntil of a request without an end.
+const forever = math.MaxInt64
+
+// showsSelfPause reports whether a job has paused itself, and has neither the actor nor the hold of a request.
+func showsSelfPause(st *store.Schedule) bool {
+	return st.SelfPause != 0 && st.PauseActor == chronosActor && !st.PauseHoldsAll
 }
 
 // beginPause pauses a job that is not paused. Neither due times nor waiting triggers start until it is
@@ -220,6 +235,7 @@ func (e *entry) clearPause(job *jobState) error {
 	job.state.PauseNote = ""
 	job.state.PauseHoldsAll = false
 	job.state.SelfPause = 0
+	job.state.CoveredPauseUntil = never
 	job.state.SkippedFollowRun = "" // the next pause counts its skipped Job.Follow runs in a new record
 	if e.follows(resumeForgivesFailures) {
 		job.state.FailuresAtResume = job.state.Failures

@@ -6,7 +6,7 @@ import (
 )
 
 // A job that has left the program's code, as in a rollback, returns as the same job: with its generation, and so its
-// keys and failures, and with its pauses. Its absence counts as an outage.
+// keys and failures, and with its requested pauses. The proposer skips the due times of its absence.
 
 // keepOrDropPauses notes the pauses of a retired job that is about to be removed. Any other Delete gives them up.
 func (e *entry) keepOrDropPauses(job *jobState, c *command.Delete) {
@@ -47,7 +47,27 @@ func (e *entry) returnJob(job *jobState, c *command.Put) error {
 		}
 	}
 	job.state.ReturnedAt = e.now
+	if err := e.endSelfPause(job); err != nil {
+		return err
+	}
 	return e.editJob(job, c)
+}
+
+// endSelfPause ends the pause that the failures of a returning job have caused, and leaves what somebody has requested. A
+// pause that holds executions or customers stays, because nobody has said that they may go on.
+func (e *entry) endSelfPause(job *jobState) error {
+	st := job.state
+	holdsWork := job.countUnfinished()+st.GroupSchedules > 0
+	switch {
+	case !showsSelfPause(st) || holdsWork || st.CoveredPauseUntil == forever || !e.follows(returnEndsSelfPause):
+		return nil
+	case st.CoveredPauseUntil > e.now:
+		return e.setPauseEnd(job, st.CoveredPauseUntil)
+	}
+	if err := e.clearPause(job); err != nil {
+		return err
+	}
+	return e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Actor: chronosActor, Note: "it has returned to the program"})
 }
 
 func (e *entry) undoRemoval(job *jobState) error {

@@ -1885,6 +1885,8 @@ type Schedule struct {
 	KeepsPauses       bool   `protobuf:"varint,275,opt,name=keeps_pauses,json=keepsPauses,proto3" json:"keeps_pauses,omitempty"`                     // the job is removed, and has its pauses and those of its groups again if it returns
 	WasPaused         bool   `protobuf:"varint,276,opt,name=was_paused,json=wasPaused,proto3" json:"was_paused,omitempty"`                           // paused, at that removal
 	WasPausedUntil    int64  `protobuf:"varint,277,opt,name=was_paused_until,json=wasPausedUntil,proto3" json:"was_paused_until,omitempty"`          // pause_until, at that removal
+	// From feature level 9 on.
+	CoveredPauseUntil int64 `protobuf:"varint,280,opt,name=covered_pause_until,json=coveredPauseUntil,proto3" json:"covered_pause_until,omitempty"` // the end of a requested pause that the job's own pause covers; 0 = there is none
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2391,6 +2393,13 @@ func (x *Schedule) GetWasPaused() bool {
 func (x *Schedule) GetWasPausedUntil() int64 {
 	if x != nil {
 		return x.WasPausedUntil
+	}
+	return 0
+}
+
+func (x *Schedule) GetCoveredPauseUntil() int64 {
+	if x != nil {
+		return x.CoveredPauseUntil
 	}
 	return 0
 }
@@ -8423,7 +8432,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xc5\x13\n" +
+	"definition\"\xf6\x13\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8508,7 +8517,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fkeeps_pauses\x18\x93\x02 \x01(\bR\vkeepsPauses\x12\x1e\n" +
 	"\n" +
 	"was_paused\x18\x94\x02 \x01(\bR\twasPaused\x12)\n" +
-	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntilJ\x04\bF\x10G\"\xee\x04\n" +
+	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12/\n" +
+	"\x13covered_pause_until\x18\x98\x02 \x01(\x03R\x11coveredPauseUntilJ\x04\bF\x10G\"\xee\x04\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +

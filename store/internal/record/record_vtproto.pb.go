@@ -1024,6 +1024,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.CoveredPauseUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CoveredPauseUntil))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.WasPausedUntil != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WasPausedUntil))
 		i--
@@ -7460,6 +7467,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.WasPausedUntil != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.WasPausedUntil))
 	}
+	if m.CoveredPauseUntil != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.CoveredPauseUntil))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -13755,6 +13765,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.WasPausedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 280:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CoveredPauseUntil", wireType)
+			}
+			m.CoveredPauseUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.CoveredPauseUntil |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
