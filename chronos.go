@@ -225,9 +225,10 @@ func (o Options) withDefaults() (Options, error) {
 type Scheduler struct {
 	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 
-	options    Options
-	leaseIsSet bool // Cluster.Lease is the caller's, and not the default
-	log        *slog.Logger
+	options         Options
+	leaseIsSet      bool      // Cluster.Lease is the caller's, and not the default
+	chosenRetention Retention // Options.Retention without the defaults
+	log             *slog.Logger
 
 	node        *raftfsm.Node
 	clock       raftfsm.Clock
@@ -298,7 +299,7 @@ func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 // open does the work of NewContext.
 func open(ctx context.Context, options Options) (*Scheduler, error) {
 	leaseIsSet := options.Cluster != nil && options.Cluster.Lease != 0
-	retentionIsSet := options.Retention.Age != 0 || options.Retention.Count != 0
+	retention := options.Retention
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
@@ -307,12 +308,12 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, err
 	}
 	container.LimitHeap(options.Logger)
-	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, log: options.Logger, hub: newHub(), defined: newDefinitions()}
+	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, chosenRetention: retention, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.rollout = newRollout(s)
 	s.makeParts()
 	s.storeLock = s.newStoreLock()
 	cfg := s.nodeConfig()
-	cfg.KeepHistory = retentionIsSet
+	cfg.KeepHistory = retention.Age != 0 || retention.Count != 0
 	cfg.OnNoLeader = func(n *raftfsm.Node) {
 		s.node = n
 		s.backUpFailedStart()

@@ -325,7 +325,7 @@ type Retry struct {
 // Count does not apply to triggers with a Key, nor to unsuccessful ones with their own payload or a
 // Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its trigger for 15 minutes.
 // Owed work that has failed stays for Age, too. If it never ran, it stays until it is redriven or dismissed
-// (docs/limits.md#history).
+// (docs/limits.md#history), except for the results that a paused job with [Follow] keeps.
 //
 // If neither the job nor Options.Retention sets Age or Count, old successes go earlier when the disk needs their room:
 // first their outputs and logs, then their records (docs/limits.md#disk-space). Their keys still last for the whole Age.
@@ -346,9 +346,12 @@ type Retention struct {
 // executions that end meanwhile. Parents lists them. With OverlapAllowAll, it waits for nothing
 // but capacity.
 //
-// While the job is paused it does not run for them: a record with ReasonPaused keeps
-// the results until it is redriven or dismissed. In a chain of more than 16 jobs, the
-// next one is skipped with ReasonDepth, so jobs that follow each other in a circle stop.
+// While the job is paused it does not run for them: records with ReasonPaused keep the results until they are redriven
+// or dismissed. Beyond 8 MiB, or a Retention that you have set, Chronos only counts them, and a finding says how many.
+// A negative Job.Retention.Count lifts the limit of 8 MiB.
+//
+// In a chain of more than 16 jobs, the next one is skipped with ReasonDepth, so jobs that follow each other in a
+// circle stop.
 type Follow struct {
 	// Job is the ID of the job to follow. It need not exist yet.
 	Job string

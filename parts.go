@@ -68,21 +68,26 @@ func (s *Scheduler) fillBridge() {
 	}
 }
 
+// forPlanner returns the limits with 0 in place of "no limit".
+func (r Retention) forPlanner() planner.Retention {
+	return planner.Retention{Age: max(r.Age, 0), Count: uint64(max(r.Count, 0)), Versions: uint64(max(r.Versions, 0))}
+}
+
 // plannerConfig connects the planner, which decides what is due, with the scheduler.
 func (s *Scheduler) plannerConfig() planner.Config {
-	retention := s.options.Retention
 	cfg := planner.Config{
 		View: s.viewStore,
 		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
 			return s.node.Propose(ctx, c)
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
-		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		Now:            s.now,
-		SimulatedClock: s.options.hooks.Process != nil,
-		SharesEntries:  !fakeclock.InUse() || s.options.hooks.ShareOnFakeClock, // tests expect each run at its due time
-		DiskFull:       func() bool { return s.node.DiskFull() },
-		StateFull:      func() bool { return s.node.StopsSchedules() },
+		Retention:       s.options.Retention.forPlanner(),
+		ChosenRetention: s.chosenRetention.forPlanner(),
+		Now:             s.now,
+		SimulatedClock:  s.options.hooks.Process != nil,
+		SharesEntries:   !fakeclock.InUse() || s.options.hooks.ShareOnFakeClock, // tests expect each run at its due time
+		DiskFull:        func() bool { return s.node.DiskFull() },
+		StateFull:       func() bool { return s.node.StopsSchedules() },
 	}
 	if order := s.options.hooks.Order; order != nil {
 		cfg.BeforePass = order.BeforePlanning

@@ -83,6 +83,8 @@ type (
 	Redrive = command.Redrive
 	// MakeUp runs due times, or runs after other jobs, that never ran.
 	MakeUp = command.MakeUp
+	// DropResults applies retention to the results that a paused follower has kept.
+	DropResults = command.DropResults
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
 	// Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
@@ -160,6 +162,7 @@ type (
 	Command_Prune          = command.Command_Prune
 	Command_Redrive        = command.Command_Redrive
 	Command_MakeUp         = command.Command_MakeUp
+	Command_DropResults    = command.Command_DropResults
 	Command_KeepPayload    = command.Command_KeepPayload
 	Command_Barrier        = command.Command_Barrier
 	Command_Expire         = command.Command_Expire

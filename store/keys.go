@@ -309,6 +309,12 @@ func KeyOccurrence(exec string) string {
 	return base
 }
 
+// KeyIsOfFollower reports whether an execution key is that of a run after other jobs.
+func KeyIsOfFollower(exec string) bool {
+	_, rest, _ := strings.Cut(exec, "-")
+	return strings.HasPrefix(rest, originLetter(Origin_ORIGIN_FOLLOW))
+}
+
 // KeyFloor returns a text that sorts before every key with this due time or a later one, and after
 // all others.
 func KeyFloor(due int64) string {

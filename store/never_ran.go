@@ -11,10 +11,16 @@ func NeverRan(x *Execution) bool {
 // StoredParents returns how many records an execution has of the results that have caused it. Below feature level 8, a
 // pause only counts them.
 func StoredParents(x *Execution) uint64 {
-	if x.Reason == Reason_REASON_PAUSED && x.Obligation == Obligation_OBLIGATION_UNKNOWN {
+	if x.ParentsDropped || (x.Reason == Reason_REASON_PAUSED && x.Obligation == Obligation_OBLIGATION_UNKNOWN) {
 		return 0
 	}
 	return x.ParentCount
+}
+
+// KeepsResults reports whether a record has results that the pause of a follower has skipped, and that are still owed. x
+// may be nil.
+func KeepsResults(x *Execution) bool {
+	return x.GetOwedSince() != 0 && x.Reason == Reason_REASON_PAUSED && StoredParents(x) > 0
 }
 
 // WhyNoMakeUp returns what in its record keeps work that never ran from running later, "" if nothing does.
@@ -22,6 +28,8 @@ func WhyNoMakeUp(x *Execution) string {
 	switch {
 	case x.Reason == Reason_REASON_DEPTH:
 		return "too many jobs follow each other"
+	case x.ParentsDropped:
+		return "its results were beyond what a paused follower keeps; dismiss it"
 	case StoredParents(x) < x.ParentCount:
 		return "below feature level 8, a pause keeps no results for a follower"
 	}

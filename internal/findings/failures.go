@@ -44,6 +44,9 @@ func (l *look) checkEnded(x *execution) {
 		l.count(&x.job.dropped, x, x.EndedAt)
 	default:
 		l.count(&x.job.owed, x, x.EndedAt)
+		if x.ParentsDropped {
+			x.job.droppedResults += l.amountOf(x)
+		}
 	}
 }
 

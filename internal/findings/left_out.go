@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/makeup"
@@ -89,7 +90,14 @@ func (l *look) checkOwed(j *job) {
 	}
 	all := j.id + " --all --never-ran --owed"
 	repair := redriveOrDismiss(all)
+	rest := "no later run has made up for that"
+	if j.droppedResults > 0 {
+		rest = fmt.Sprintf("has not kept %d of them", j.droppedResults)
+		repair = "chronos redrive " + all + "; then accept the rest: chronos dismiss " + all
+	}
 	switch {
+	case j.droppedResults == t.count && !l.isCut:
+		repair = "do their work by hand, or accept it: chronos dismiss " + all
 	case t.reason == store.Reason_REASON_DEPTH:
 		repair = "end the cycle, then: chronos dismiss " + all
 	case !l.node.RestoredAt.IsZero():
@@ -99,7 +107,7 @@ func (l *look) checkOwed(j *job) {
 	}
 	l.add(&Finding{
 		Code: Dropped, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), Repair: repair, isOwed: true,
-		Text: sentence("job %s has left out %s %s, and no later run has made up for that", j.id, l.amount(t, noun), why),
+		Text: sentence("job %s has left out %s %s, and %s", j.id, l.amount(t, noun), why, rest),
 	})
 }
 

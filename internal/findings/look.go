@@ -128,6 +128,7 @@ type job struct {
 	waits             bool           // due work has waited long for capacity
 
 	longRunning, retrying, dropped, owed, leftOut tally
+	droppedResults                                int // of owed
 	failed                                        failures
 	failedSinceSuccess                            int // attempts of the executions in retrying
 	begunSinceSuccess                             int // of those executions

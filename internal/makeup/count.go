@@ -10,7 +10,7 @@ func CountRuns(r *store.Reader, schedules *schedule.Cache, id string, due store.
 	job, exec, _ := store.SplitID(id)
 	x, err := r.Execution(job, exec)
 	switch {
-	case err != nil || !store.NeverRan(x):
+	case err != nil || !store.NeverRan(x) || x.ParentsDropped:
 		return 0, err
 	case x.Reason == store.Reason_REASON_PAUSED && x.ParentCount > 1:
 		follower, err := r.Job(job)

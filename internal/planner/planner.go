@@ -30,11 +30,12 @@ const (
 
 // Config is what a planner needs from its scheduler.
 type Config struct {
-	View      func(func(*store.Reader) error) error
-	Propose   func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error)
-	Schedules *schedule.Cache
-	LookAhead time.Duration
-	Retention Retention // of jobs that set none of their own
+	View            func(func(*store.Reader) error) error
+	Propose         func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error)
+	Schedules       *schedule.Cache
+	LookAhead       time.Duration
+	Retention       Retention // of jobs that set none of their own
+	ChosenRetention Retention // the same without the defaults
 	// Now is the wall clock. Nil: time.Now.
 	Now func() time.Time
 	// SimulatedClock means that nothing but time moves the clock, and that the time-zone data stays the

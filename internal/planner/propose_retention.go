@@ -206,10 +206,8 @@ func (j *janitor) findJobsToPrune(jobs []string, byIndex, scan bool) ([]*raftfsm
 	var work []*raftfsm.Command
 	now := j.cfg.time().UnixNano()
 	check := func(r *store.Reader, id string, job *store.Job, byIndex bool) error {
-		c, err := j.cleanupCommand(r, id, job, byIndex, now)
-		if c != nil {
-			work = append(work, c)
-		}
+		cmds, err := j.cleanupCommands(r, id, job, byIndex, now)
+		work = append(work, cmds...)
 		return err
 	}
 	err := j.cfg.View(func(r *store.Reader) error {
@@ -239,10 +237,10 @@ func (j *janitor) findJobsToPrune(jobs []string, byIndex, scan bool) ([]*raftfsm
 	return work, err
 }
 
-// cleanupCommand returns the command that cleans up after a job, nil if none is needed. Normally that
-// removes old records. For a deleted job with unfinished executions or paused groups it repeats the Delete, which ends
+// cleanupCommands returns the commands that clean up after a job. Normally they
+// remove old records. For a deleted job with unfinished executions or paused groups it repeats the Delete, which ends
 // them: the node that began the deletion may be gone.
-func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, byIndex bool, now int64) (*raftfsm.Command, error) {
+func (j *janitor) cleanupCommands(r *store.Reader, id string, job *store.Job, byIndex bool, now int64) ([]*raftfsm.Command, error) {
 	if job == nil {
 		return nil, nil
 	}
@@ -254,7 +252,15 @@ func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, byI
 	mayReturn := store.OnlyKeepsPauses(st) && job.UpdatedAt >= retentionCutoff(job, maxAge, now)
 	if job.Deleted && store.LeftToDelete(st) > 0 && !mayReturn {
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
-		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
+		return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}}, nil
 	}
-	return j.pruneCommandIfNeeded(r, id, job, st, byIndex, now)
+	cmds, err := j.dropResultsCommands(r, id, job, st, now)
+	if err != nil {
+		return nil, err
+	}
+	prune, err := j.pruneCommandIfNeeded(r, id, job, st, byIndex, now)
+	if prune != nil {
+		cmds = append(cmds, prune)
+	}
+	return cmds, err
 }

@@ -200,6 +200,7 @@ type Command struct {
 	//	*Command_Shed
 	//	*Command_MakeUp
 	//	*Command_KeepPayload
+	//	*Command_DropResults
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -725,6 +726,15 @@ func (x *Command) GetKeepPayload() *KeepPayload {
 	return nil
 }
 
+func (x *Command) GetDropResults() *DropResults {
+	if x != nil {
+		if x, ok := x.Body.(*Command_DropResults); ok {
+			return x.DropResults
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -925,6 +935,10 @@ type Command_KeepPayload struct {
 	KeepPayload *KeepPayload `protobuf:"bytes,202,opt,name=keep_payload,json=keepPayload,proto3,oneof"`
 }
 
+type Command_DropResults struct {
+	DropResults *DropResults `protobuf:"bytes,210,opt,name=drop_results,json=dropResults,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1022,6 +1036,8 @@ func (*Command_Shed) isCommand_Body() {}
 func (*Command_MakeUp) isCommand_Body() {}
 
 func (*Command_KeepPayload) isCommand_Body() {}
+
+func (*Command_DropResults) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -5241,6 +5257,68 @@ func (x *KeepPayload) GetReplace() bool {
 	return false
 }
 
+// DropResults applies retention to a record of the results that a paused follower has kept. The record takes no further
+// results, so that it can reach the age limit. From feature level 9 on.
+type DropResults struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Before        int64                  `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // if it has ended before this time, only the number of its results stays
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropResults) Reset() {
+	*x = DropResults{}
+	mi := &file_raftfsm_command_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropResults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropResults) ProtoMessage() {}
+
+func (x *DropResults) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropResults.ProtoReflect.Descriptor instead.
+func (*DropResults) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *DropResults) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *DropResults) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *DropResults) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5250,7 +5328,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5340,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5353,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 // Result is the answer to one command.
@@ -5297,7 +5375,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5309,7 +5387,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5322,7 +5400,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Result) GetCode() Code {
@@ -5406,7 +5484,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5418,7 +5496,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5431,7 +5509,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5463,7 +5541,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5475,7 +5553,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5488,7 +5566,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5546,7 +5624,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5558,7 +5636,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5571,7 +5649,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -5621,7 +5699,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5633,7 +5711,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5646,7 +5724,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -5736,7 +5814,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5748,7 +5826,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5761,7 +5839,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Heard) GetNode() string {
@@ -5826,7 +5904,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd3\x18\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x9a\x19\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -5888,7 +5966,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\adismiss\x18\xb4\x01 \x01(\v2\x1b.chronos.raftfsm.v1.DismissH\x00R\adismiss\x12/\n" +
 	"\x04shed\x18\xc8\x01 \x01(\v2\x18.chronos.raftfsm.v1.ShedH\x00R\x04shed\x126\n" +
 	"\amake_up\x18\xc9\x01 \x01(\v2\x1a.chronos.raftfsm.v1.MakeUpH\x00R\x06makeUp\x12E\n" +
-	"\fkeep_payload\x18\xca\x01 \x01(\v2\x1f.chronos.raftfsm.v1.KeepPayloadH\x00R\vkeepPayloadB\x06\n" +
+	"\fkeep_payload\x18\xca\x01 \x01(\v2\x1f.chronos.raftfsm.v1.KeepPayloadH\x00R\vkeepPayload\x12E\n" +
+	"\fdrop_results\x18\xd2\x01 \x01(\v2\x1f.chronos.raftfsm.v1.DropResultsH\x00R\vdropResultsB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -6245,7 +6324,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x18\n" +
 	"\apayload\x18\x04 \x01(\fR\apayload\x12\x18\n" +
-	"\areplace\x18\x05 \x01(\bR\areplace\"\t\n" +
+	"\areplace\x18\x05 \x01(\bR\areplace\"U\n" +
+	"\vDropResults\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x16\n" +
+	"\x06before\x18\x03 \x01(\x03R\x06before\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +
@@ -6322,7 +6405,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -6380,29 +6463,30 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Redrive)(nil),          // 53: chronos.raftfsm.v1.Redrive
 	(*MakeUp)(nil),           // 54: chronos.raftfsm.v1.MakeUp
 	(*KeepPayload)(nil),      // 55: chronos.raftfsm.v1.KeepPayload
-	(*Barrier)(nil),          // 56: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 57: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 58: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 59: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 60: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 61: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 62: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 63: chronos.store.v1.Notable
-	(store.Status)(0),        // 64: chronos.store.v1.Status
-	(store.Reason)(0),        // 65: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 66: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 67: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 68: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 69: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 70: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 71: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 72: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 73: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 74: chronos.store.v1.AttemptLog
+	(*DropResults)(nil),      // 56: chronos.raftfsm.v1.DropResults
+	(*Barrier)(nil),          // 57: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 58: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 59: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 60: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 61: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 62: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 63: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 64: chronos.store.v1.Notable
+	(store.Status)(0),        // 65: chronos.store.v1.Status
+	(store.Reason)(0),        // 66: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 67: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 68: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 69: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 70: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 71: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 72: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 73: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 74: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 75: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	63, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	64, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -6418,7 +6502,7 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	41, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	44, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
 	53, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	56, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	57, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	28, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	32, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	33, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -6452,43 +6536,44 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	46, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
 	54, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
 	55, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	64, // 51: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	65, // 52: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	66, // 53: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 54: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 55: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 56: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 57: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 58: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	67, // 59: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	68, // 60: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	69, // 61: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 62: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	3,  // 63: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	67, // 64: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	64, // 65: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	70, // 66: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	71, // 67: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	72, // 68: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	73, // 69: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	37, // 70: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	65, // 71: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	50, // 72: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	49, // 73: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	70, // 74: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	74, // 75: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 76: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	64, // 77: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	58, // 78: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	60, // 79: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	62, // 80: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	58, // 81: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	60, // 82: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	56, // 51: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	65, // 52: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	66, // 53: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	67, // 54: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 55: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 56: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 57: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 58: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 59: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	68, // 60: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	69, // 61: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	70, // 62: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 63: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	3,  // 64: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	68, // 65: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	65, // 66: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	71, // 67: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	72, // 68: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	73, // 69: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	74, // 70: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	37, // 71: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	66, // 72: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	50, // 73: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	49, // 74: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	71, // 75: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	75, // 76: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 77: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	65, // 78: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	59, // 79: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	61, // 80: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	63, // 81: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	59, // 82: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	61, // 83: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6546,6 +6631,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_Shed)(nil),
 		(*Command_MakeUp)(nil),
 		(*Command_KeepPayload)(nil),
+		(*Command_DropResults)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[47].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -6563,7 +6649,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -76,6 +76,8 @@ func Weight(c *Command, commandBytes int) int {
 		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
 			n += weightPerDeletedKey * MaxRecordsPerCommand
 		}
+	case *Command_DropResults:
+		n += 2*weightPerEndedExecution + weightPerDeletedKey*MaxRunsPerMakeUp
 	case *Command_BeginErasure:
 		n += weightPerDeletedKey * MaxRecordsPerErase
 	case *Command_Erase:

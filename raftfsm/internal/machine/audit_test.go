@@ -273,6 +273,8 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("counts %d unfinished executions, has %d", st.Active, c.active)
 	case len(st.Buffer) != c.buffered:
 		return fmt.Errorf("has %d in its buffer, %d rows say so", len(st.Buffer), c.buffered)
+	case st.KeptResultBytes != c.keptResultBytes:
+		return fmt.Errorf("counts %d bytes of results, keeps %d", st.KeptResultBytes, c.keptResultBytes)
 	case st.Owed != c.owed:
 		return fmt.Errorf("counts %d owed records, has %d", st.Owed, c.owed)
 	case st.WaitingTriggers != c.triggers || st.EndedKeyedTriggers != c.keyed || st.EndedTimedTriggers != c.timed:
@@ -380,7 +382,7 @@ type counts struct {
 	on                     map[string]bool // nodes that unfinished executions are for; "" = any
 	queued, pastLimit      uint64
 	triggers, keyed, timed uint64
-	owed                   uint64
+	owed, keptResultBytes  uint64
 	firstTrigger           int64
 	queuedOn               map[string]bool   // nodes for which executions wait for their turn
 	backfilled             map[uint64]uint64 // unfinished executions, by the number of their backfill
@@ -431,6 +433,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 			c.keyed++
 		case store.OwedWork:
 			c.owed++
+			if x.Generation == c.st.Generation {
+				c.keptResultBytes += uint64(x.KeptResultBytes)
+			}
 		default:
 			c.timed++
 		}

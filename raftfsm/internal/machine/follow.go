@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -222,57 +221,6 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 		return err
 	}
 	return e.saveJob(job)
-}
-
-// countEndsDuringPause records that a paused job does not run after these executions of other jobs (its
-// parents, see Job.Follow). One skipped record for the whole pause (SkippedFollowRun) counts them.
-func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution) error {
-	count := uint64(len(endedRuns))
-	if exec := job.state.SkippedFollowRun; exec != "" {
-		x, err := e.tx.Execution(job.id, exec)
-		if err != nil {
-			return err
-		}
-		if x != nil && !x.Dismissed { // retention may have removed it
-			x.ParentCount += count
-			x.EndedAt = e.now
-			e.reportRunsNotMade(job, exec, x, count)
-			return e.tx.PutExecution(job.id, exec, x)
-		}
-	}
-	exec := followKey(endedRuns[0])
-	x := e.newFollowing(job, endedRuns[0])
-	job.state.SkippedFollowRun = exec
-	x.ParentCount = count
-	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
-}
-
-// keepEndDuringPause stores a result for which a paused job does not run, as owed work. The results of a pause share a
-// record (SkippedFollowRun), as many as one command can make up for.
-func (e *entry) keepEndDuringPause(job *jobState, ended *endedExecution) error {
-	exec := job.state.SkippedFollowRun
-	x, err := e.tx.Execution(job.id, exec)
-	if err != nil {
-		return err
-	}
-	joins := x != nil && isOwed(x) && x.Reason == store.Reason_REASON_PAUSED &&
-		x.ParentCount < command.MaxRunsPerMakeUp && x.ParentBytes < command.MaxSkippedParentBytes
-	if !joins {
-		exec = followKey(ended)
-		x = e.newFollowing(job, ended)
-		x.Obligation = owed
-		job.state.SkippedFollowRun = exec
-	}
-	x.ParentBytes += uint32(ended.SizeVT())
-	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
-		return err
-	}
-	if !joins {
-		return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
-	}
-	x.EndedAt = e.now
-	e.reportRunsNotMade(job, exec, x, 1)
-	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // recordNotFollowed records that a job does not run after an ended execution (Job.Follow), and why.

@@ -52,7 +52,7 @@ func (a *auditor) parents(job, exec string, x *store.Execution) error {
 	if err != nil {
 		return err
 	}
-	if x.Reason == store.Reason_REASON_PAUSED && x.Origin == store.Origin_ORIGIN_FOLLOW && x.Obligation == unknownObligation {
+	if x.ParentsDropped || x.Reason == store.Reason_REASON_PAUSED && x.Origin == store.Origin_ORIGIN_FOLLOW && x.Obligation == unknownObligation {
 		if n != 0 || x.ParentCount == 0 {
 			return fmt.Errorf("%s counts %d ends of a pause, and has %d", exec, x.ParentCount, n)
 		}

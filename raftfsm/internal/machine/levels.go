@@ -270,6 +270,8 @@ const (
 	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
 	// A job that returns to the code ends the pause that it gave itself, and so notes a requested pause under that one.
 	returnEndsSelfPause
+	// A follower counts the bytes of the results that its pauses keep, and beyond a limit keeps only their number.
+	keptResultsAreLimited
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

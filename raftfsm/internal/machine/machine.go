@@ -213,6 +213,8 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.reportProgress(b.ReportProgress)
 	case *command.Command_Checkpoint:
 		return e.saveCheckpoint(b.Checkpoint)
+	case *command.Command_DropResults:
+		return e.dropResults(b.DropResults)
 	case *command.Command_KeepPayload:
 		return e.keepPayload(b.KeepPayload)
 	case *command.Command_MakeUp:

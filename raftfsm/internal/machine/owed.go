@@ -39,6 +39,7 @@ func (e *entry) settleObligation(x *store.Execution) {
 // indexOwed adds a record to the index of owed work, with an age that counts from since. The caller writes x.
 func (e *entry) indexOwed(job *jobState, exec string, x *store.Execution, since int64) error {
 	x.OwedSince = max(since, never+1)
+	job.countKeptResults(x)
 	return e.indexEndedTrigger(job, exec, x)
 }
 

@@ -74,6 +74,9 @@ func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Executi
 	}
 	kind := store.EndedTriggerKindOf(x)
 	listed := store.EndedTriggerEntry(exec, x)
+	if kind == store.OwedWork {
+		job.uncountKeptResults(x)
+	}
 	x.OwedSince = never
 	x.InEndedTriggers = false
 	x.KeptUntilAge = false

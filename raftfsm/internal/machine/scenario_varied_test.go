@@ -372,6 +372,9 @@ func (v *varied) repair() *command.Command {
 		return nil
 	}
 	switch one := oneOf(v, newest...); {
+	case one.x.ParentCount > 0 && v.level() >= command.Level9 && v.oneIn(2):
+		drop := &command.DropResults{Job: job, Execution: one.exec, Before: oneOf(v, never, v.now)}
+		return &command.Command{Body: &command.Command_DropResults{DropResults: drop}}
 	case v.mayMakeUp(one.x):
 		return v.makeUp(job, one)
 	case one.x.Wait == onNode && v.level() >= command.Level8 && v.oneIn(4):

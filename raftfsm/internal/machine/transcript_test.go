@@ -177,7 +177,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	job := a["job"]
 	rec, st := p.state(job)
 	exec := store.TargetKey(store.ScheduledKey(p.at(a, "due"), rec.GetGeneration()), a["target"])
-	if a["group"] != "" && a["due"] != "" {
+	if (a["group"] != "" || a["follower"] == "yes") && a["due"] != "" {
 		exec = p.runOfGroup(a)
 	}
 	if a["exec"] != "" {
@@ -362,6 +362,8 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 			prune.Executions = append(prune.Executions, store.JoinID(name.Key, store.ScheduledKey(seconds(p.number(name.Value)), rec.GetGeneration())))
 		}
 		return &command.Command{Body: &command.Command_PruneExpired{PruneExpired: prune}}
+	case "drop-results":
+		return &command.Command{Body: &command.Command_DropResults{DropResults: &command.DropResults{Job: job, Execution: exec, Before: p.at(a, "before")}}}
 	case "shed":
 		return &command.Command{Body: &command.Command_Shed{Shed: &command.Shed{Executions: strings.Split(a["ids"], ",")}}}
 	case "begin-erasure":
@@ -461,6 +463,9 @@ func (p *player) show(job string) {
 		}
 		if st.WaitingTriggers > 0 {
 			fmt.Fprintf(&p.out, "  %d triggers wait, the next one is looked at %s\n", st.WaitingTriggers, short(st.NextTrigger))
+		}
+		if st.KeptResultBytes > 0 {
+			fmt.Fprintf(&p.out, "  keeps %d bytes of results\n", st.KeptResultBytes)
 		}
 		if st.BareKeys > 0 {
 			fmt.Fprintf(&p.out, "  %d bare keys\n", st.BareKeys)

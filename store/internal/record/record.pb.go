@@ -1886,7 +1886,9 @@ type Schedule struct {
 	WasPaused         bool   `protobuf:"varint,276,opt,name=was_paused,json=wasPaused,proto3" json:"was_paused,omitempty"`                           // paused, at that removal
 	WasPausedUntil    int64  `protobuf:"varint,277,opt,name=was_paused_until,json=wasPausedUntil,proto3" json:"was_paused_until,omitempty"`          // pause_until, at that removal
 	// From feature level 9 on.
-	CoveredPauseUntil int64 `protobuf:"varint,280,opt,name=covered_pause_until,json=coveredPauseUntil,proto3" json:"covered_pause_until,omitempty"` // the end of a requested pause that the job's own pause covers; 0 = there is none
+	CoveredPauseUntil int64  `protobuf:"varint,280,opt,name=covered_pause_until,json=coveredPauseUntil,proto3" json:"covered_pause_until,omitempty"` // the end of a requested pause that the job's own pause covers; 0 = there is none
+	KeptResultBytes   uint64 `protobuf:"varint,281,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`       // of this generation's records in owed/
+	DroppedResults    string `protobuf:"bytes,282,opt,name=dropped_results,json=droppedResults,proto3" json:"dropped_results,omitempty"`             // execution key of the newest record with parents_dropped
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2404,6 +2406,20 @@ func (x *Schedule) GetCoveredPauseUntil() int64 {
 	return 0
 }
 
+func (x *Schedule) GetKeptResultBytes() uint64 {
+	if x != nil {
+		return x.KeptResultBytes
+	}
+	return 0
+}
+
+func (x *Schedule) GetDroppedResults() string {
+	if x != nil {
+		return x.DroppedResults
+	}
+	return ""
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2818,7 +2834,7 @@ type Execution struct {
 	Target      string                 `protobuf:"bytes,40,opt,name=target,proto3" json:"target,omitempty"`                            // the node that it is for; "" = any
 	// From feature level 4 on.
 	Depth                 int32     `protobuf:"varint,41,opt,name=depth,proto3" json:"depth,omitempty"`                                                                // how many executions led to this one by following each other
-	ParentCount           uint64    `protobuf:"varint,42,opt,name=parent_count,json=parentCount,proto3" json:"parent_count,omitempty"`                                 // ends that it stands for: records parents/{job}/{exec}/{number}, unless a pause below feature level 8 has skipped them
+	ParentCount           uint64    `protobuf:"varint,42,opt,name=parent_count,json=parentCount,proto3" json:"parent_count,omitempty"`                                 // ends that it stands for: records parents/{job}/{exec}/{number}, unless StoredParents says otherwise
 	AttemptsBeforeRedrive int32     `protobuf:"varint,43,opt,name=attempts_before_redrive,json=attemptsBeforeRedrive,proto3" json:"attempts_before_redrive,omitempty"` // attempts made before it was run again, which have had their end
 	TriggerTime           int64     `protobuf:"varint,44,opt,name=trigger_time,json=triggerTime,proto3" json:"trigger_time,omitempty"`                                 // time that a trigger named; 0 = it did not
 	InEndedTriggers       bool      `protobuf:"varint,45,opt,name=in_ended_triggers,json=inEndedTriggers,proto3" json:"in_ended_triggers,omitempty"`                   // the record is in kept/
@@ -2883,7 +2899,9 @@ type Execution struct {
 	HeadStart    int64      `protobuf:"varint,276,opt,name=head_start,json=headStart,proto3" json:"head_start,omitempty"`         // its first attempt ranks as if it had waited so much longer
 	ParentBytes  uint32     `protobuf:"varint,277,opt,name=parent_bytes,json=parentBytes,proto3" json:"parent_bytes,omitempty"`   // of the parents that a pause has skipped
 	// From feature level 9 on.
-	RepeatsFailedSteps bool `protobuf:"varint,280,opt,name=repeats_failed_steps,json=repeatsFailedSteps,proto3" json:"repeats_failed_steps,omitempty"` // its last redrive keeps no error of a step
+	RepeatsFailedSteps bool   `protobuf:"varint,280,opt,name=repeats_failed_steps,json=repeatsFailedSteps,proto3" json:"repeats_failed_steps,omitempty"` // its last redrive keeps no error of a step
+	ParentsDropped     bool   `protobuf:"varint,281,opt,name=parents_dropped,json=parentsDropped,proto3" json:"parents_dropped,omitempty"`               // it only counts the results that a paused follower has not kept
+	KeptResultBytes    uint32 `protobuf:"varint,282,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`          // what the parents that a pause has skipped at this level take in the store
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -3623,6 +3641,20 @@ func (x *Execution) GetRepeatsFailedSteps() bool {
 		return x.RepeatsFailedSteps
 	}
 	return false
+}
+
+func (x *Execution) GetParentsDropped() bool {
+	if x != nil {
+		return x.ParentsDropped
+	}
+	return false
+}
+
+func (x *Execution) GetKeptResultBytes() uint32 {
+	if x != nil {
+		return x.KeptResultBytes
+	}
+	return 0
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -8432,7 +8464,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf6\x13\n" +
+	"definition\"\xcd\x14\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8518,7 +8550,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"was_paused\x18\x94\x02 \x01(\bR\twasPaused\x12)\n" +
 	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12/\n" +
-	"\x13covered_pause_until\x18\x98\x02 \x01(\x03R\x11coveredPauseUntilJ\x04\bF\x10G\"\xee\x04\n" +
+	"\x13covered_pause_until\x18\x98\x02 \x01(\x03R\x11coveredPauseUntil\x12+\n" +
+	"\x11kept_result_bytes\x18\x99\x02 \x01(\x04R\x0fkeptResultBytes\x12(\n" +
+	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResultsJ\x04\bF\x10G\"\xee\x04\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8559,7 +8593,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xc1\x1b\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x98\x1c\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8688,7 +8722,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"head_start\x18\x94\x02 \x01(\x03R\theadStart\x12\"\n" +
 	"\fparent_bytes\x18\x95\x02 \x01(\rR\vparentBytes\x121\n" +
-	"\x14repeats_failed_steps\x18\x98\x02 \x01(\bR\x12repeatsFailedSteps\"5\n" +
+	"\x14repeats_failed_steps\x18\x98\x02 \x01(\bR\x12repeatsFailedSteps\x12(\n" +
+	"\x0fparents_dropped\x18\x99\x02 \x01(\bR\x0eparentsDropped\x12+\n" +
+	"\x11kept_result_bytes\x18\x9a\x02 \x01(\rR\x0fkeptResultBytes\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

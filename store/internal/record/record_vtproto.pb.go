@@ -1024,6 +1024,22 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.DroppedResults) > 0 {
+		i -= len(m.DroppedResults)
+		copy(dAtA[i:], m.DroppedResults)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.DroppedResults)))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xd2
+	}
+	if m.KeptResultBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeptResultBytes))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xc8
+	}
 	if m.CoveredPauseUntil != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CoveredPauseUntil))
 		i--
@@ -1893,6 +1909,25 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.KeptResultBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeptResultBytes))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xd0
+	}
+	if m.ParentsDropped {
+		i--
+		if m.ParentsDropped {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xc8
 	}
 	if m.RepeatsFailedSteps {
 		i--
@@ -7470,6 +7505,13 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.CoveredPauseUntil != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.CoveredPauseUntil))
 	}
+	if m.KeptResultBytes != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptResultBytes))
+	}
+	l = len(m.DroppedResults)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7941,6 +7983,12 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.RepeatsFailedSteps {
 		n += 3
+	}
+	if m.ParentsDropped {
+		n += 3
+	}
+	if m.KeptResultBytes != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptResultBytes))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13788,6 +13836,57 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 281:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeptResultBytes", wireType)
+			}
+			m.KeptResultBytes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KeptResultBytes |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 282:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DroppedResults", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.DroppedResults = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -16958,6 +17057,45 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.RepeatsFailedSteps = bool(v != 0)
+		case 281:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ParentsDropped", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ParentsDropped = bool(v != 0)
+		case 282:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeptResultBytes", wireType)
+			}
+			m.KeptResultBytes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KeptResultBytes |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
