@@ -279,7 +279,7 @@ type Scheduler struct {
 // every other method at once.
 //
 // In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
-// least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the live heap stays near it,
+// least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the memory in use stays near it,
 // and it outlasts Close.
 func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }
 

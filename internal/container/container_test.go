@@ -89,12 +89,12 @@ func TestLimitGivesWayToALastingHeap(t *testing.T) {
 	now := time.Now()
 	for i, step := range []struct{ live, limit int64 }{{30, 100}, {90, 100}, {90, 100}, {120, 100}, {120, 135}, {30, 135}, {90, 100}} {
 		now = now.Add(peakLasts / 2)
-		if !l.adjust(step.live<<20, now) || currentLimit() != step.limit<<20 {
+		if !l.adjust(usage{live: step.live << 20}, now) || currentLimit() != step.limit<<20 {
 			t.Errorf("step %d: %d MiB", i, currentLimit()>>20)
 		}
 	}
 	debug.SetMemoryLimit(1 << 30)
-	if l.adjust(0, now.Add(time.Hour)) || currentLimit() != 1<<30 {
+	if l.adjust(usage{}, now.Add(time.Hour)) || currentLimit() != 1<<30 {
 		t.Error("the program's own limit does not stay")
 	}
 }

@@ -12,6 +12,8 @@ import (
 const (
 	// leastLimit keeps a quiet service from collecting all the time: Go counts the untouched part of a memtable, too.
 	leastLimit = 80 << 20
+	// leastGarbage lets the collector rest if stacks or gaps fill the limit and little heap is alive. Go keeps 1 MiB of it back.
+	leastGarbage = 8 << 20
 	// peakLasts is longer than Badger needs its buffers.
 	peakLasts = 5 * time.Second
 )
@@ -24,11 +26,11 @@ func LimitHeap(log *slog.Logger) {
 	}
 }
 
-// heapLimit is a limit that Chronos has set. It gives way to a heap that stays large, or the collector would never rest.
+// heapLimit is a limit that Chronos has set. It gives way to memory that stays in use, or the collector would never rest.
 type heapLimit struct {
 	usual, bytes int64
 	since        time.Time
-	lowest       int64 // of the live heap, since then
+	lowest       int64 // of the needed limits, since then
 }
 
 func readMetric(name string) int64 {
@@ -53,23 +55,48 @@ func newHeapLimit(memory int64) *heapLimit {
 // followCollections calls adjust after each collection. That needs no timer, and outlasts the scheduler, as the limit does.
 func (l *heapLimit) followCollections() {
 	runtime.AddCleanup(new(*byte), func(l *heapLimit) {
-		if l.adjust(readMetric("/gc/heap/live:bytes"), time.Now()) {
+		if l.adjust(readUsage(), time.Now()) {
 			l.followCollections()
 		}
 	}, l)
 }
 
-// adjust leaves room for garbage of half the lasting heap. It returns false if the program has set its own limit.
-func (l *heapLimit) adjust(live int64, now time.Time) bool {
+// usage is the memory that Go counts against its limit, and that a collection does not free.
+type usage struct {
+	live     int64 // objects on the heap
+	overhead int64 // stacks, the gaps between objects, and the runtime's own memory
+}
+
+func readUsage() usage {
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"},
+	}
+	metrics.Read(samples) // in one call, because memory moves between the classes
+	overhead := samples[0].Value.Uint64()
+	for _, s := range samples[1:] {
+		overhead -= s.Value.Uint64()
+	}
+	return usage{live: readMetric("/gc/heap/live:bytes"), overhead: int64(overhead)}
+}
+
+// neededLimit returns a limit with room for garbage of half the live heap.
+func (u usage) neededLimit() int64 { return u.overhead + u.live + max(u.live/2, leastGarbage) }
+
+// adjust sets the limit that the lasting usage needs. It returns false if the program has set its own limit.
+func (l *heapLimit) adjust(u usage, now time.Time) bool {
 	if currentLimit() != l.bytes {
 		return false
 	}
-	l.lowest = min(l.lowest, live)
+	needed := u.neededLimit()
+	l.lowest = min(l.lowest, needed)
 	if now.Sub(l.since) >= peakLasts {
-		l.bytes = max(l.usual, l.lowest/2*3)
+		l.bytes = max(l.usual, l.lowest)
 		debug.SetMemoryLimit(l.bytes)
 		l.since = now
-		l.lowest = live
+		l.lowest = needed
 	}
 	return true
 }
