@@ -64,7 +64,7 @@ var aimedBodies = map[string][]string{
 	"backfillJob":      {`{"from": "1999-01-01T00:00:00Z", "to": "1999-01-02T00:00:00Z", "track": true}`},
 	"cancelBackfill":   {`{"backfill": "b", "started": true}`},
 	"moveTrigger":      {`{"at": "2000-07-01T00:00:00Z"}`},
-	"redriveExecution": {`{"start_over": true}`},
+	"redriveExecution": {`{"start_over": true}`, `{"failed_steps": true}`},
 	"recoverCluster":   {`{}`, `{"confirmation": "1-5f0c93a1b2c4"}`},
 	"previewSchedule":  {`{"schedule": "H H * * *"}`},
 	"simulate": {

@@ -195,7 +195,8 @@ func terminateExecution(c *call) error { return c.sendExecutionAfter(c.sched().T
 
 // redriveJSON is the body of a redrive.
 type redriveJSON struct {
-	StartOver bool `json:"start_over,omitempty" doc:"remove its checkpoint or steps, and start from the beginning; by default it continues from there"`
+	StartOver   bool `json:"start_over,omitempty" doc:"remove its checkpoint or steps, and start from the beginning; by default it continues from there"`
+	FailedSteps bool `json:"failed_steps,omitempty" doc:"repeat all steps that have failed, even one whose fallback has succeeded; needs feature level 9; excludes start_over"`
 }
 
 // redriveExecution runs an ended execution again, and answers with the execution that will run.
@@ -204,7 +205,7 @@ func redriveExecution(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	x, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver})
+	x, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver, FailedSteps: body.FailedSteps})
 	if err == nil {
 		c.id = x.ID // a trigger for every node is replaced by one execution for each
 	}

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -33,5 +34,37 @@ func TestStepsAndSleep(t *testing.T) {
 		if p := r.call("POST", path+":retry", nil).problem(http.StatusConflict, codeConflict, ""); !strings.Contains(p.Detail, "sleeps until") {
 			t.Errorf("a retry is refused with %q", p.Detail)
 		}
+	})
+}
+
+func TestRedriveFailedSteps(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.handle("payout", func(ctx context.Context, x chronos.Execution) (failure error) {
+			for _, name := range []string{"ann", "bob"} {
+				_, err := chronos.Step(ctx, name, func(context.Context) (bool, error) {
+					if name == "bob" && x.Attempt > 1 {
+						t.Error("bob is paid twice")
+					}
+					if name == "ann" && x.Attempt == 1 {
+						return false, chronos.Permanent(errors.New("no account"))
+					}
+					return true, nil
+				})
+				if err != nil {
+					failure = errors.New("1 failed")
+				}
+			}
+			return failure
+		})
+		r.put(chronos.Job{ID: "payout", Handler: "payout"})
+		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/payout:trigger", nil)).ID
+		r.pass(time.Second)
+		redrive := func(body string) chronos.Status {
+			r.call("POST", path+":redrive", body).want(http.StatusOK)
+			r.pass(time.Second)
+			return decode[executionJSON](r.get(path)).Status
+		}
+		equal(t, "without the option", redrive(`{}`), chronos.StatusFailed)
+		equal(t, "with the option", redrive(`{"failed_steps": true}`), chronos.StatusSucceeded)
 	})
 }
