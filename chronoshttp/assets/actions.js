@@ -146,11 +146,26 @@ const lateRun = (x) => (x.origin === 'follow'
   ? [`Run the job for ${plural(x.parents ?? 1, 'result')} now?`, 'It gets the results that it has left out.', 'Run now', 'Started:']
   : [`Run ${plural(x.count, 'due time')} now?`, 'Each runs once with its original due time, and waits while its job is busy.', 'Run now', 'Started:']);
 
+// redriveFields returns the options for an execution with a checkpoint or steps.
+function redriveFields(x) {
+  const mayHaveFailedSteps = x.steps?.some((s) => s.failed) ?? true; // lists leave out the steps
+  return [
+    { name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint or steps' },
+    mayHaveFailedSteps && { name: 'failed', type: 'checkbox', label: 'Repeat all failed steps. A step whose fallback has succeeded runs again, too, so its work may be done twice.' },
+  ].filter(Boolean);
+}
+
+function redriveBody({ over, failed }) {
+  if (over && failed) throw new Error('Start over or repeat the failed steps, not both. Starting over also repeats the steps that have succeeded.');
+  if (over) return { start_over: true };
+  return failed ? { failed_steps: true } : undefined;
+}
+
 // end asks for a confirmation, and then acts on one execution. remark is a further text for the dialog.
 export async function end(x, how, remark) {
   const [title, text, confirm, said, dismiss] = how === 'redrive' && neverRan(x) ? lateRun(x) : ends[how];
-  const fields = how === 'redrive' && x.has_checkpoint ? [{ name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint or steps' }] : [];
-  const act = (v) => post(`/executions/${path(x.id)}:${how}`, v.over ? { start_over: true } : undefined);
+  const fields = how === 'redrive' && x.has_checkpoint ? redriveFields(x) : [];
+  const act = (v) => post(`/executions/${path(x.id)}:${how}`, redriveBody(v));
   const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
   const done = await ask({ title, text: [x.id, text, remark, replaced].filter(Boolean), confirm, dismiss, danger: replaced || ['cancel', 'terminate'].includes(how), fields, act });
   if (done) toast(`${said} ${x.id}`);

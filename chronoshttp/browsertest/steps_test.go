@@ -2,10 +2,13 @@ package browsertest
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestStepsOfASleepingExecution(t *testing.T) {
@@ -32,4 +35,58 @@ func TestStepsOfASleepingExecution(t *testing.T) {
 	b.lacks("main", "private")
 	b.inspect("steps", 1100)
 	b.quiet()
+}
+
+// payout goes on after a failed step, and does not return its error. Only the first attempt can pay bob, and only later ones ann.
+func payout(ctx context.Context, x chronos.Execution) (failure error) {
+	for _, name := range []string{"<b>ann</b>", "bob"} {
+		_, err := chronos.Step(ctx, name, func(context.Context) (bool, error) {
+			if (name == "bob") != (x.Attempt == 1) {
+				return false, chronos.Permanent(errors.New("refused"))
+			}
+			return true, nil
+		})
+		if err != nil {
+			failure = errors.New("1 failed")
+		}
+	}
+	return failure
+}
+
+func TestRedriveFailedSteps(t *testing.T) {
+	b := newBrowser(t)
+	older := chronos.Options{Dir: t.TempDir()}
+	testhook.Of(&older).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 }
+	s := newSingle(t, older, nil)
+	s.must(s.Close())
+	s = newSingle(t, chronos.Options{Dir: older.Dir}, map[string]chronos.Handler{"payout": payout})
+	s.put(chronos.Job{ID: "payout", Handler: "payout"})
+	x := s.trigger("payout", chronos.TriggerRequest{})[0]
+	b.open(s.base, executionPage(x.ID))
+	b.has(".head", "failed")
+	b.button("Run again " + x.ID)
+	b.confirm()
+	b.has("main", "1 failed\nchronos: the redrive has not repeated these failed steps: \"<b>ann</b>\"")
+	b.inspect("kept-steps", 1100)
+	b.quiet()
+
+	b.button("Run again " + x.ID)
+	b.has("#dialog", "A step whose fallback has succeeded runs again, too")
+	b.click("#dialog-failed")
+	b.inspect("failed-steps", 1100)
+	b.click("#dialog-over")
+	b.click("#dialog-confirm")
+	b.has("#dialog", "not both")
+	b.click("#dialog-over")
+	b.click("#dialog-confirm")
+	b.has("#level", "RedriveOptions.FailedSteps raises the feature level from 8 to 9")
+	b.click("#level [type=button]")
+	b.has("#dialog", "Nothing was changed")
+	if level := s.Status().Level; level != 8 {
+		t.Fatalf("the user has declined, and the level is %d", level)
+	}
+	b.click("#dialog-confirm")
+	b.click("#level [type=submit]")
+	b.dialogClosed()
+	b.has(".head", "succeeded")
 }
