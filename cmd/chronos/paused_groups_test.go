@@ -182,7 +182,7 @@ func TestWhyWithParallel(t *testing.T) {
 func TestCommandsKeepTheLevel(t *testing.T) {
 	for _, line := range []string{
 		"pause report --group g", "pause report --until 2h", "pause report --hold-all", "retry report --all", "erase --group g", "erase --job report",
-		"trigger report --group g", "trigger report --at 2h", "redrive once --start-over",
+		"trigger report --group g", "trigger report --at 2h", "redrive once --start-over", "redrive once --failed-steps",
 	} {
 		rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 			w := terminalOf(r.T, r.Scheduler)

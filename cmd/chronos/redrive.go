@@ -38,19 +38,22 @@ With --wait, the exit code is 3 if a run does not succeed.`,
   chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed")); err != nil {
+			err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed"),
+				notBoth(cmd, "all", "failed-steps"), notBoth(cmd, "start-over", "failed-steps"))
+			if err != nil {
 				return err
 			}
 			if f.all {
 				return explainOlderServer(c.redriveAll(cmd.Context(), &f, args))
 			}
-			return c.redriveOne(cmd.Context(), &f, args[0])
+			return explainOlderServer(c.redriveOne(cmd.Context(), &f, args[0]))
 		},
 	}
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
 	cmd.Flags().BoolVar(&f.dismissed, "dismissed", false, "the dismissed runs instead of the others")
 	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
 	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
+	cmd.Flags().BoolVar(&f.failedSteps, "failed-steps", false, "repeat all failed steps, even one whose fallback has succeeded")
 	c.addRaiseLevel(cmd)
 	return cmd
 }
@@ -78,6 +81,9 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	body := map[string]any{}
 	if f.startOver {
 		body["start_over"] = true
+	}
+	if f.failedSteps {
+		body["failed_steps"] = true
 	}
 	var before, x run
 	runs := 1

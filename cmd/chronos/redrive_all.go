@@ -14,7 +14,7 @@ import (
 // redriveFlags are the flags of "chronos redrive".
 type redriveFlags struct {
 	bulk
-	wait, startOver bool
+	wait, startOver, failedSteps bool
 }
 
 // redriveAll runs the selected runs again, by default the failed ones.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// isUnknownCall reports whether the server has refused a request because its release lacks the route or a parameter.
-// Older servers have no code for these cases, so only their texts tell.
+// isUnknownCall reports whether the server has refused a request because its release lacks the route, a parameter
+// or a field. Older servers have no code for these cases, so only their texts tell.
 func isUnknownCall(err error) bool {
 	var refused *apiError
 	if !errors.As(err, &refused) {
@@ -18,8 +18,9 @@ func isUnknownCall(err error) bool {
 	}
 	unknownAction := refused.Status == http.StatusMethodNotAllowed // the server takes the action for a part of the ID
 	unknownParam := strings.HasSuffix(refused.Detail, "is no parameter of this call")
+	unknownField := strings.HasSuffix(refused.Detail, "is not a field of this call")
 	unknownPath := strings.HasPrefix(refused.Detail, "there is nothing at this path")
-	return unknownAction || unknownParam || unknownPath
+	return unknownAction || unknownParam || unknownField || unknownPath
 }
 
 // explainOlderServer replaces the error of a request that only newer releases know.

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// payout has a failed item whose handler does not return the error of its step. The cause is gone.
+type payout struct {
+	*terminal
+	r     *rig.Node
+	id    string
+	calls atomic.Int32 // of steps
+}
+
+func inPayout(t *testing.T, job chronos.Job, test func(p *payout)) {
+	t.Helper()
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		p := &payout{terminal: terminalOf(r.T, r.Scheduler), r: r}
+		pay := func(context.Context) (bool, error) {
+			if p.calls.Add(1) == 1 {
+				return false, chronos.Permanent(rig.ErrBoom)
+			}
+			return true, nil
+		}
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) (failure error) {
+			time.Sleep(time.Second)
+			for _, name := range []string{"ann", "bob"} {
+				if _, err := chronos.Step(ctx, name, pay); err != nil {
+					failure = errors.New("1 failed")
+				}
+			}
+			return failure
+		})
+		r.MustPut(job)
+		r.Start()
+		p.id = r.MustTrigger(job.ID, chronos.TriggerRequest{Group: "may"}).ID
+		time.Sleep(5 * time.Minute)
+		test(p)
+	})
+}
+
+func TestRedriveFailedSteps(t *testing.T) {
+	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
+		p.says(exitUsage, "redrive job --all --failed-steps", "not both")
+		p.says(exitUsage, "redrive job --start-over --failed-steps", "not both")
+		p.says(exitBad, "redrive job --wait")
+		p.says(exitDone, "redrive job --failed-steps --wait", "succeeded")
+		if n := p.calls.Load(); n != 3 {
+			p.t.Errorf("%d calls of steps, want two for ann and one for bob", n)
+		}
+	})
+}
+
+// withoutFailedSteps renames the field, so that the server does not know it.
+type withoutFailedSteps struct{ http.RoundTripper }
+
+func (w withoutFailedSteps) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method == http.MethodPost {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("failed_steps"), []byte("future_steps"))))
+	}
+	return w.RoundTripper.RoundTrip(r)
+}
+
+func TestFailedStepsOfAnOlderServer(t *testing.T) {
+	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
+		p.transport = withoutFailedSteps{p.transport}
+		p.says(exitFailed, "redrive job --failed-steps", "the server is older than this command")
+		p.says(exitDone, "runs job --json", `"status":"failed"`, `"attempt":1`)
+		p.says(exitDone, "redrive job", "runs again")
+	})
+}
