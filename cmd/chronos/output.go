@@ -5,21 +5,37 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 )
 
-// outputMax is how many lines of a log and of an output are shown. The last ones have the reason of
+// outputMax is how many lines of an error, a log and an output are shown. The last ones have the reason of
 // a failure.
 const outputMax = 10
 
-// lastLines returns the last lines of the newest attempt's log and of the run's output, ready to
-// print. The run must have been fetched by its ID, because the API omits both from lists.
+// lastLines returns the last lines of a run's error, its newest attempt's log and its output, ready to
+// print. The run must have been fetched by its ID, because the API omits logs and outputs from lists.
 func (x run) lastLines() []string {
 	log := x.lastAttempt().Log
 	if x.Status == "running" {
 		log = x.RunningLog
 	}
-	return append(titledTail("log", log), titledTail("output", x.Output)...)
+	return slices.Concat(x.restOfFailure(), titledTail("log", log), titledTail("output", x.Output))
+}
+
+// restOfError returns what firstLine leaves out of a run's error, ready to print. It always has the last line, where
+// Chronos adds its advice.
+func (x run) restOfError() []string {
+	_, rest, _ := strings.Cut(strings.TrimSpace(x.Error), "\n")
+	return titledTail("rest of the error", rest)
+}
+
+// restOfFailure is restOfError for a run that has failed. Any other run may still have the error of an earlier attempt.
+func (x run) restOfFailure() []string {
+	if !slices.Contains(unsuccessful, x.Status) {
+		return nil
+	}
+	return x.restOfError()
 }
 
 // titledTail returns a heading, such as "log:", followed by the last lines of text, indented and

@@ -183,6 +183,7 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 		added := &e.findings[len(e.findings)-1]
 		added.Execution = x.ID
 		added.Steps = x.Steps
+		added.Output = x.restOfError()
 	case g.Failed != "":
 		e.addBlocker("group-failed", groupCommand("runs", e.job.ID, g.Group)+" --failed --verbose", "%s, because runs have failed. The pause ends when each is redriven.", text)
 	default:

@@ -268,6 +268,9 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 		err = c.printJSON(result)
 	case n > 0:
 		err = c.say("%d of %d did not succeed, such as: %s", n, total, outcomeText(failed[0]))
+		if err == nil {
+			err = c.printBelow(failed[0].restOfFailure())
+		}
 	case total > 0:
 		err = c.say("%s succeeded.", plural(total, "run"))
 	}

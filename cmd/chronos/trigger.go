@@ -168,6 +168,9 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 			f.Text += " To do: " + f.Do + "."
 		}
 		c.warn("%s", f.Text)
+		for _, line := range f.Output {
+			c.warn("  %s", line)
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ type finding struct {
 	Do   string `json:"do,omitempty"` // what helps; a command is at its end
 
 	Execution string   `json:"execution,omitempty"` // the run that it is about, if that failed or was asked for
-	Output    []string `json:"output,omitempty"`    // the end of what that run logged and wrote, or the errors of many
+	Output    []string `json:"output,omitempty"`    // the end of that run's error, log and output, or the errors of many
 	Steps     []step   `json:"steps,omitempty"`     // that the run has saved
 
 	// Only the server's findings have these.
@@ -94,11 +94,11 @@ func (c *command) printFindings(found []finding) error {
 				return err
 			}
 		}
-		details := append(c.stepLines(f.Steps), f.Output...)
+		details := c.stepLines(f.Steps)
 		if f.Error != "" {
 			details = append(details, "error: "+escapeUnprintable(firstLine(f.Error)))
 		}
-		if err := c.printBelow(details); err != nil {
+		if err := c.printBelow(append(details, f.Output...)); err != nil {
 			return err
 		}
 		for _, advice := range alternatives(f.Do) {
@@ -414,6 +414,7 @@ func (e *explanation) aboutUnfinished(x run) {
 		e.addFinding("retry", retryAdvice, "%s was interrupted in attempt %d. The next is %s.", subject, x.Attempt, dueText(x.ReadyAt))
 	case x.Error != "":
 		e.addFinding("retry", retryAdvice, "%s has another attempt %s. Attempt %d ended with: %s", subject, dueText(x.ReadyAt), x.Attempt, sentence(firstLine(x.Error)))
+		e.findings[len(e.findings)-1].Output = x.restOfError()
 	case x.ReadyAt.After(time.Now()):
 		e.addFinding("later", noAdvice, "%s is %s.", subject, dueText(x.ReadyAt))
 	default:

@@ -134,6 +134,10 @@ func withoutRepeats(found []finding, ofWholeJob bool) []finding {
 			verdict = append(verdict, f)
 			continue
 		}
+		hasSameError := func(other finding) bool { return other.Code == "retry" && slices.Equal(other.Output, f.Output) }
+		if f.Code == "blocked" && slices.ContainsFunc(found, hasSameError) {
+			f.Output = nil
+		}
 		same := slices.IndexFunc(verdict, func(v finding) bool { return f.repeats(v, ofWholeJob) })
 		if slices.ContainsFunc(verdict, func(v finding) bool { return v.advises(f.Do) }) {
 			f.Do = noAdvice

@@ -84,6 +84,9 @@ func (e *explanation) aboutLine(l line) {
 		}
 	}
 	e.findings[at].Execution = x.ID
+	if e.findings[at].Code == "blocked" {
+		e.findings[at].Output = x.restOfError()
+	}
 }
 
 // endedAttempts returns the number of the newest attempt that has ended.
