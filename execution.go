@@ -478,7 +478,8 @@ type RedriveOptions struct {
 	// beginning. Default: it continues from them.
 	StartOver bool
 	// FailedSteps repeats all steps that have failed, and keeps the results of the others. That includes a step whose
-	// fallback has succeeded, such as a card for which a wallet has paid. It excludes StartOver. Default: see [Step].
+	// fallback has succeeded, such as a card for which a wallet has paid, and one that has run but whose result could not
+	// be stored. It excludes StartOver. Default: see [Step].
 	FailedSteps bool
 }
 

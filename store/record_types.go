@@ -55,6 +55,8 @@ type (
 	Checkpoint = record.Checkpoint
 	// Steps is the data of a checkpoint that has FormatSteps.
 	Steps = record.Steps
+	// OwnFailure is what the release of feature level 8 notes about a handler's error.
+	OwnFailure = record.OwnFailure
 	// Step is a step that a handler has finished, or a sleep that it has begun.
 	Step = record.Step
 	// StepError is the permanent error of a step.

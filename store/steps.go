@@ -78,6 +78,9 @@ func EncodeSteps(steps *Steps) ([]byte, error) {
 	out := &Steps{}
 	out.ProtoReflect().SetUnknown(steps.ProtoReflect().GetUnknown())
 	for _, step := range steps.List {
+		if step.Error != nil {
+			out.OwnFailure = &OwnFailure{} // without it, a node of feature level 8 may repeat the step in its first redrive
+		}
 		if step.Error != nil && !step.Error.Handled {
 			out.Unhandled = append(out.Unhandled, step)
 		} else {

@@ -85,7 +85,7 @@ func TestFailedStepsInAnOlderRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data}, LastRedrive{})
-	if err != nil || !proto.Equal(steps, &Steps{List: old.List}) {
+	if err != nil || !proto.Equal(steps, &Steps{List: old.List, OwnFailure: &OwnFailure{}}) {
 		t.Errorf("after it has finished the step: %v (%v)", steps, err)
 	}
 }

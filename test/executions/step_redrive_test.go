@@ -161,7 +161,7 @@ func TestRedriveFinishesStepsAndPaysOnce(t *testing.T) {
 		"its error only quotes a step's":   {(*outside).orderWithLicense, twice, "license | |+", "card pack ship | | license"},
 		"a step was the cause":             {(*outside).order, twice, "card pack | label?", "wallet | pack ship"},
 		"a step's timeout was the cause":   {(*outside).order, twice, "card pack? pack? | label?", "wallet | pack ship"},
-		"the option passes no fallback":    {(*outside).order, twice, "card ship | |+", "wallet pack tell | | card ship"},
+		"the option charges the card, too": {(*outside).order, twice, "card ship | |+", "wallet pack tell | | card ship"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

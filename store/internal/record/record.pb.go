@@ -4565,7 +4565,7 @@ func (x *Steps) GetOwnFailure() *OwnFailure {
 	return nil
 }
 
-// OwnFailure is what the release of feature level 8 notes about a handler's error. Later releases ignore it.
+// OwnFailure is what the release of feature level 8 notes about a handler's error. Later releases write it empty.
 type OwnFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempt       int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
