@@ -177,7 +177,7 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	return s.setPaused(ctx, c, sel, pauseChange{
 		pauses:  true,
 		needs:   o.needs(),
-		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPause != 0 }, // it may outlast that pause
+		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPausedFrom != 0 },
 		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
 	})
 }

@@ -85,8 +85,8 @@ func (l *look) checkOwed(j *job) {
 		noun = "result"
 	}
 	why := whyLeftOut[t.reason]
-	if t.reason == store.Reason_REASON_PAUSED && t.last == j.state.ReturnedAt {
-		why = "while it was not in the program"
+	if t.reason == store.Reason_REASON_PAUSED && t.origin == store.Origin_ORIGIN_SCHEDULE && j.state.ReturnedAt >= t.first {
+		why += " or its absence from the program"
 	}
 	all := j.id + " --all --never-ran --owed"
 	repair := redriveOrDismiss(all)

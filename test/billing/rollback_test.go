@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -138,7 +139,7 @@ func TestAbsenceIsAPause(t *testing.T) {
 		ran, skipped int
 		owed, next   string
 	}{
-		"all":        {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, 1, 3, "3 due times while it was not in the", "05:00"},
+		"all":        {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, 1, 3, "3 due times during a pause or its absence", "05:00"},
 		"latest":     {chronos.Job{Schedule: hourly}, 1, 3, "", "05:00"},
 		"earliest":   {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireEarliest}, 1, 3, "", "05:00"},
 		"skip":       {chronos.Job{Schedule: hourly, Misfire: chronos.MisfireSkip}, 1, 3, "", "05:00"},
@@ -234,6 +235,7 @@ func TestReturnEndsThePauseOfOldFailures(t *testing.T) {
 		"00:30:00 fail":          2,
 		"03:30:00 fail":          1,
 		"fail 03:30:00":          1,
+		"fail restore":           0,
 		"fail item":              0,
 		"fail customer":          0,
 	} {
@@ -249,6 +251,13 @@ func TestReturnEndsThePauseOfOldFailures(t *testing.T) {
 						p.must(p.PauseAll(p.Ctx, chronos.Selector{}, ""))
 					case "resume":
 						p.Must(p.Resume(p.Ctx, "job"))
+					case "restore":
+						var backup bytes.Buffer
+						p.Must(p.Backup(p.Ctx, &backup))
+						p.Stop()
+						p.Opts.Dir = p.T.TempDir()
+						p.Open()
+						p.Must(p.RestoreWith(p.Ctx, &backup, chronos.RestoreOptions{Hold: true}))
 					case "item":
 						p.MustTrigger("job", chronos.TriggerRequest{At: rig.At("09:00:00")})
 					case "customer":

@@ -268,7 +268,7 @@ const (
 const (
 	// The run of a removed schedule is no previous success for its group's next schedule.
 	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
-	// A job that returns to the code ends the pause that it gave itself, and so notes a requested pause under that one.
+	// A job notes from when only its failures keep it paused, so that its return to the code can end that pause.
 	returnEndsSelfPause
 	// A follower counts the bytes of the results that its pauses keep, and beyond a limit keeps only their number.
 	keptResultsAreLimited

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -15,9 +14,10 @@ import (
 // changes even a job that is already paused.
 func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err error) {
 	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
+	wasUnrequested := job.state.SelfPausedFrom != never
+	job.state.SelfPausedFrom = never
 	switch {
-	case c.InForce(job.state) && showsSelfPause(job.state) && e.follows(returnEndsSelfPause):
-		job.state.CoveredPauseUntil = forever
+	case c.InForce(job.state) && wasUnrequested:
 		return &command.Result{Version: job.version()}, e.saveJob(job)
 	case c.InForce(job.state):
 		return &command.Result{Version: job.version()}, nil
@@ -92,28 +92,20 @@ func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	if err := e.holdEarlierWork(job); err != nil {
 		return err
 	}
-	if !job.state.Paused {
-		return e.beginPause(job, actor, note)
-	}
-	if job.state.PauseUntil == never {
+	if job.state.Paused && job.state.PauseUntil == never {
 		return nil
 	}
 	if e.follows(returnEndsSelfPause) {
-		job.state.CoveredPauseUntil = job.state.PauseUntil
+		job.state.SelfPausedFrom = max(job.state.PauseUntil, e.now)
+	}
+	if !job.state.Paused {
+		return e.beginPause(job, actor, note)
 	}
 	if err := e.recordPause(job, actor, note); err != nil {
 		return err
 	}
 	e.restartSuccessTimer(job) // the user's pause kept the job from becoming overdue; this one must not
 	return e.setPauseEnd(job, never)
-}
-
-// forever is the CoveredPauseUntil of a request without an end.
-const forever = math.MaxInt64
-
-// showsSelfPause reports whether a job has paused itself, and has neither the actor nor the hold of a request.
-func showsSelfPause(st *store.Schedule) bool {
-	return st.SelfPause != 0 && st.PauseActor == chronosActor && !st.PauseHoldsAll
 }
 
 // beginPause pauses a job that is not paused. Neither due times nor waiting triggers start until it is
@@ -235,7 +227,7 @@ func (e *entry) clearPause(job *jobState) error {
 	job.state.PauseNote = ""
 	job.state.PauseHoldsAll = false
 	job.state.SelfPause = 0
-	job.state.CoveredPauseUntil = never
+	job.state.SelfPausedFrom = never
 	job.state.SkippedFollowRun = "" // the next pause counts its skipped Job.Follow runs in a new record
 	if e.follows(resumeForgivesFailures) {
 		job.state.FailuresAtResume = job.state.Failures

@@ -298,6 +298,7 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 		job.state.PauseNote += " (until " + s.timeText(until) + ", but a restore has taken the end away)"
 	}
 	job.state.PauseHoldsAll = true
+	job.state.SelfPausedFrom = never
 	job.stopSuccessTimer()
 	if err := s.e.setPauseEnd(job, never); err != nil {
 		return err

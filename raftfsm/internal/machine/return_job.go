@@ -59,10 +59,10 @@ func (e *entry) endSelfPause(job *jobState) error {
 	st := job.state
 	holdsWork := job.countUnfinished()+st.GroupSchedules > 0
 	switch {
-	case !showsSelfPause(st) || holdsWork || st.CoveredPauseUntil == forever || !e.follows(returnEndsSelfPause):
+	case st.SelfPausedFrom == never || holdsWork:
 		return nil
-	case st.CoveredPauseUntil > e.now:
-		return e.setPauseEnd(job, st.CoveredPauseUntil)
+	case st.SelfPausedFrom > e.now:
+		return e.setPauseEnd(job, st.SelfPausedFrom)
 	}
 	if err := e.clearPause(job); err != nil {
 		return err

@@ -1886,11 +1886,11 @@ type Schedule struct {
 	WasPaused         bool   `protobuf:"varint,276,opt,name=was_paused,json=wasPaused,proto3" json:"was_paused,omitempty"`                           // paused, at that removal
 	WasPausedUntil    int64  `protobuf:"varint,277,opt,name=was_paused_until,json=wasPausedUntil,proto3" json:"was_paused_until,omitempty"`          // pause_until, at that removal
 	// From feature level 9 on.
-	CoveredPauseUntil int64  `protobuf:"varint,280,opt,name=covered_pause_until,json=coveredPauseUntil,proto3" json:"covered_pause_until,omitempty"` // the end of a requested pause that the job's own pause covers; 0 = there is none
-	KeptResultBytes   uint64 `protobuf:"varint,281,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`       // of this generation's records in owed/
-	DroppedResults    string `protobuf:"bytes,282,opt,name=dropped_results,json=droppedResults,proto3" json:"dropped_results,omitempty"`             // execution key of the newest record with parents_dropped
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	SelfPausedFrom  int64  `protobuf:"varint,280,opt,name=self_paused_from,json=selfPausedFrom,proto3" json:"self_paused_from,omitempty"`    // from this time on, only its failures keep the job paused; 0 = a request does, or may
+	KeptResultBytes uint64 `protobuf:"varint,281,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"` // of this generation's records in owed/
+	DroppedResults  string `protobuf:"bytes,282,opt,name=dropped_results,json=droppedResults,proto3" json:"dropped_results,omitempty"`       // execution key of the newest record with parents_dropped
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -2399,9 +2399,9 @@ func (x *Schedule) GetWasPausedUntil() int64 {
 	return 0
 }
 
-func (x *Schedule) GetCoveredPauseUntil() int64 {
+func (x *Schedule) GetSelfPausedFrom() int64 {
 	if x != nil {
-		return x.CoveredPauseUntil
+		return x.SelfPausedFrom
 	}
 	return 0
 }
@@ -8464,7 +8464,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xcd\x14\n" +
+	"definition\"\xc7\x14\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8549,8 +8549,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fkeeps_pauses\x18\x93\x02 \x01(\bR\vkeepsPauses\x12\x1e\n" +
 	"\n" +
 	"was_paused\x18\x94\x02 \x01(\bR\twasPaused\x12)\n" +
-	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12/\n" +
-	"\x13covered_pause_until\x18\x98\x02 \x01(\x03R\x11coveredPauseUntil\x12+\n" +
+	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12)\n" +
+	"\x10self_paused_from\x18\x98\x02 \x01(\x03R\x0eselfPausedFrom\x12+\n" +
 	"\x11kept_result_bytes\x18\x99\x02 \x01(\x04R\x0fkeptResultBytes\x12(\n" +
 	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResultsJ\x04\bF\x10G\"\xee\x04\n" +
 	"\rGroupSchedule\x120\n" +

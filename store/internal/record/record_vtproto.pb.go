@@ -1040,8 +1040,8 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc8
 	}
-	if m.CoveredPauseUntil != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CoveredPauseUntil))
+	if m.SelfPausedFrom != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SelfPausedFrom))
 		i--
 		dAtA[i] = 0x11
 		i--
@@ -7502,8 +7502,8 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.WasPausedUntil != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.WasPausedUntil))
 	}
-	if m.CoveredPauseUntil != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.CoveredPauseUntil))
+	if m.SelfPausedFrom != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.SelfPausedFrom))
 	}
 	if m.KeptResultBytes != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptResultBytes))
@@ -13819,9 +13819,9 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			}
 		case 280:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field CoveredPauseUntil", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field SelfPausedFrom", wireType)
 			}
-			m.CoveredPauseUntil = 0
+			m.SelfPausedFrom = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -13831,7 +13831,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.CoveredPauseUntil |= int64(b&0x7F) << shift
+				m.SelfPausedFrom |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
