@@ -41,7 +41,7 @@ type GroupSchedule[T any] struct {
 // payload.
 //
 // Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
-// gets the newest payload. Once the execution has stored a step or a checkpoint, only an attempt after a failure does.
+// gets the newest payload. Once the execution has stored a step or a checkpoint, only a retry or a redrive does.
 // Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the rules of [Scheduler.Put], and a
 // schedule that Until has ended is accepted. While the group or the job is paused, due times are skipped. Resuming the job
 // does not end the pause of a group.

@@ -268,7 +268,7 @@ type Saved struct {
 //
 // The checkpoint is removed when the execution has succeeded. Otherwise it stays as long as the
 // execution's record: Redrive continues from it, and RedriveWith can start over. As long as the checkpoint stays, an
-// edit of the job's or schedule's payload reaches the execution only after a failed attempt.
+// edit of the job's or schedule's payload reaches the execution only after a failed attempt or in a redrive.
 //
 // An execution has either a checkpoint or steps (Step).
 func Checkpoint(ctx context.Context, data []byte) error {

@@ -6,10 +6,15 @@ package store
 // levelWithRenewedPayloads is the feature level from which an attempt can replace the copy.
 const levelWithRenewedPayloads = 9
 
-// MayRenewPayload reports whether an execution has such a copy, and its last attempt has failed.
+// MayRenewPayload reports whether an execution has such a copy, and has failed or ended since it was last under way. One
+// that was canceled in its sleep still sleeps.
 func MayRenewPayload(x *Execution) bool {
-	last := NewestAttempt(x).GetStatus()
-	return x.PayloadKept && (last == Status_STATUS_FAILED || last == Status_STATUS_TIMED_OUT)
+	last := NewestAttempt(x)
+	if !x.PayloadKept || last == nil || last.SleepUntil != 0 {
+		return false
+	}
+	hasEnded := x.Status != Status_STATUS_PENDING || last.Number <= x.AttemptsBeforeRedrive
+	return hasEnded || last.Status == Status_STATUS_FAILED || last.Status == Status_STATUS_TIMED_OUT
 }
 
 // RenewedPayload returns the payload that takes the place of an execution's copy, nil if the copy stays.

@@ -92,6 +92,23 @@ func TestRedriveTakesACorrectedPayload(t *testing.T) {
 	})
 }
 
+func TestCanceledRunTakesACorrectedPayload(t *testing.T) {
+	for _, cancelAt := range []string{"01:07:00", "01:12:00"} { // between two polls, and during one
+		forJobAndGroup(t, invoicing, attemptsThat("poll poll"), func(s shop) {
+			s.schedule(atOne, "wrong")
+			s.AdvanceTo(cancelAt)
+			s.schedule(atOne, "right")
+			id := s.Ledger("job")[0].ID
+			s.Must(s.Cancel(s.Ctx, id))
+			pass(time.Second)
+			s.wantPayload("right")
+			s.ForgetCalls()
+			s.must(s.Redrive(s.Ctx, id))
+			s.wantRuns("01:00 right")
+		})
+	}
+}
+
 func TestCanceledSleeperKeepsItsPayloadUnlessItStartsOver(t *testing.T) {
 	for startOver, want := range map[bool]string{false: "small", true: "large"} {
 		forJobAndGroup(t, invoicing, attemptsThat("sleep"), func(s shop) {
