@@ -30,8 +30,7 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	if isOwn(named) && !named.OutputShed {
 		return Row{Exec: x.PreviousSuccessUpTo, Record: named}, nil
 	}
-	hasSchedule := schedule != nil && !schedule.Removed
-	if hasSchedule || store.IsGroupRun(x) { // a schedule names its own success, and earlier ones may be another account's
+	if beganUnderSchedule(x, schedule) { // a schedule names its own success, and earlier ones may be another account's
 		return Row{}, nil
 	}
 	succeeded := &Statuses{Final: []store.Status{store.Status_STATUS_SUCCEEDED}}
@@ -48,6 +47,13 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 		}
 	}
 	return Row{}, nil
+}
+
+// beganUnderSchedule reports whether the group of an execution had a schedule at its first attempt. g is the present one, or
+// nil. Below feature level 9, only g can tell that for an item.
+func beganUnderSchedule(x *store.Execution, g *store.GroupSchedule) bool {
+	isOlder := g != nil && !g.Removed && g.CreatedAt <= x.CreatedAt
+	return store.IsGroupRun(x) || x.ScheduleCreatedAt != 0 || isOlder
 }
 
 // successesRead is how many successes of a group SuccessOfGroup reads. The first serves, unless it was on another node.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestPreviousSuccessIsNeverAnothers(t *testing.T) {
@@ -48,6 +49,9 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 		"old run run new run":           "- old old",
 		"old run leave new run run":     "- - new",
 		"old run leave new item run":    "- - new",
+		"old send leave new run":        "- -",
+		"old run leave new send leave":  "- -",
+		"old run leave send new run":    "- old sent",
 		"item new run":                  "- -",
 		"old begin leave new run run":   "- - new",
 		"old run leave new begin leave": "- -",
@@ -79,6 +83,9 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 						pass(untilDue + time.Second)
 					case "run":
 						pass(untilDue + 5*time.Minute)
+					case "send":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", Payload: []byte("sent")})
+						pass(time.Second)
 					case "item":
 						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada"})
 						pass(5 * time.Minute)
@@ -89,6 +96,24 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestItemOfANewScheduleBesideAnOlderRelease(t *testing.T) {
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
+	sync := func(ctx context.Context, _ chronos.Execution) error {
+		if last, ok := chronos.PreviousSuccess(ctx); ok {
+			t.Errorf("it continues from %s", last.ID)
+		}
+		return nil
+	}
+	inShop(t, chronos.Job{}, sync, func(s shop) {
+		for _, account := range []string{"old", "new"} {
+			s.of("ada").schedule(hourly, account)
+			s.MustTrigger("job", syncNow)
+			s.wantRuns("00:00 " + account)
+			s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+		}
+	})
 }
 
 func TestOneCustomerDoesNotPauseTheJob(t *testing.T) {

@@ -44,12 +44,19 @@ func (e *entry) keepAsLastResult(job *jobState, exec string, x *store.Execution)
 	earlier := keptBy(g)
 	g.State.LastEnd = e.now
 	g.LastResult = exec
-	isOfFormer := store.IsGroupRun(x) && store.HasLeft(g, exec, x) && e.follows(successStaysWithItsSchedule)
-	if x.Status == store.Status_STATUS_SUCCEEDED && !isOfFormer {
+	if x.Status == store.Status_STATUS_SUCCEEDED && !e.beganUnderFormer(g, exec, x) {
 		g.State.NewestSuccesses = e.withSuccess(g.State.NewestSuccesses, exec, func(string) {})
 	}
 	x.KeptForGroup = true
 	return e.releaseResults(job, slices.DeleteFunc(earlier, func(key string) bool { return slices.Contains(g.State.NewestSuccesses, key) }))
+}
+
+// beganUnderFormer reports whether an execution has begun under a schedule that was removed before its group got g.
+func (e *entry) beganUnderFormer(g *store.GroupSchedule, exec string, x *store.Execution) bool {
+	if store.IsGroupRun(x) {
+		return store.HasLeft(g, exec, x) && e.follows(successStaysWithItsSchedule)
+	}
+	return x.ScheduleCreatedAt != never && x.ScheduleCreatedAt != g.CreatedAt
 }
 
 // releaseResults leaves records that a schedule has kept to retention.

@@ -100,6 +100,9 @@ func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error
 	}
 	if g, err := e.scheduleOfGroup(job, x); g != nil || err != nil || store.IsGroupRun(x) {
 		x.PreviousSuccessUpTo = cmp.Or(newestSuccessOn(g.GetState(), x.Target), NoPreviousSuccess)
+		if !store.IsGroupRun(x) && e.follows(successStaysWithItsSchedule) {
+			x.ScheduleCreatedAt = g.GetCreatedAt()
+		}
 		return err
 	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)

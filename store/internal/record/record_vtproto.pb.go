@@ -1910,6 +1910,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ScheduleCreatedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ScheduleCreatedAt))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xd8
+	}
 	if m.KeptResultBytes != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeptResultBytes))
 		i--
@@ -7989,6 +7996,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.KeptResultBytes != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptResultBytes))
+	}
+	if m.ScheduleCreatedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ScheduleCreatedAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -17092,6 +17102,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.KeptResultBytes |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 283:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ScheduleCreatedAt", wireType)
+			}
+			m.ScheduleCreatedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ScheduleCreatedAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
