@@ -347,8 +347,9 @@ type Retention struct {
 // but capacity.
 //
 // While the job is paused it does not run for them: records with ReasonPaused keep the results until they are redriven
-// or dismissed. Beyond 8 MiB, or a Retention that you have set, Chronos only counts them, and a finding says how many.
-// A negative Job.Retention.Count lifts the limit of 8 MiB.
+// or dismissed. A Retention that you have set applies to these records, each of which has up to 250 results. Beyond that,
+// or beyond 8 MiB, Chronos only counts the results, and a finding says how many. A negative Job.Retention.Count lifts
+// the limit of 8 MiB.
 //
 // In a chain of more than 16 jobs, the next one is skipped with ReasonDepth, so jobs that follow each other in a
 // circle stop.

@@ -41,7 +41,7 @@ const (
 	// and the successes with keys if the disk needs their room, and keeps attempts away from a node with a full disk.
 	Level8 uint32 = 8
 	// Level9 lets a redrive repeat all failed steps, lets an edit reach a run that has failed after a step, and limits the
-	// results that a paused follower keeps.
+	// results that a paused follower keeps. It also changes what a returning job, and a new schedule of a group, start with.
 	Level9 uint32 = 9
 	// Level is the highest level that this program knows.
 	Level = Level9
