@@ -33,7 +33,7 @@ func TestControlFaultsOfLevel8(t *testing.T) {
 			return hasEffect(was, "invoice") && is.LastCall().Error == story.BadAddress
 		},
 		"a paused follower keeps more than its Retention allows": func(c story.Case, was, is *story.Run) bool {
-			return c.Job.Retention.Count > 0 && len(is.Record.Kept) > max(len(was.Record.Kept), c.Job.Retention.Count)
+			return c.Job.Retention.Age > 0 && was.Record.Status == "" && len(is.Record.Kept) > 0
 		},
 		"a new schedule gets the previous success of a removed one": func(c story.Case, was, is *story.Run) bool {
 			return len(c.Events(story.Unschedule)) > 0 && was.LastCall().Previous == story.None && is.LastCall().Previous == story.Newest

@@ -20,7 +20,11 @@ type intention struct {
 	reconcile func(story.Case)
 }
 
-var level7 = []release{releaseOfLevel7}
+var (
+	level7 = []release{releaseOfLevel7}
+	level8 = []release{releaseOfLevel8}
+	upTo8  = []release{releaseOfLevel7, releaseOfLevel8}
+)
 
 // intended has the rows, which apply in this order.
 var intended = []intention{
@@ -36,11 +40,16 @@ var intended = []intention{
 	{level7, "PauseAfterFailures counts customers, so that one cannot pause all", customersFailOnce},
 	{level7, "failures under MisfireAll outlast Retention.Count, because they are owed", owedFailuresStay},
 	{level7, "due times that a pause skips under MisfireAll outlast Retention, because they are owed", owedDueTimesStay},
-	{level7, "a paused follower without a Retention keeps the results that it skips", pausedFollowerKeepsResults},
+	{level7, "a paused follower without a Retention.Age keeps the results that it skips", pausedFollowerKeepsResults},
 	{level7, "a job that returns to the code keeps its keys", returningJobKeepsKeys},
 	{level7, "a job that returns to the code keeps a requested pause", returningJobKeepsPause},
-	{level7, "a job that returns to the code keeps the failures that have not paused it yet", returningJobKeepsFailures},
 	{level7, "a job that returns to the code keeps its previous success", returningJobKeepsSuccess},
+	{level8, "a plain redrive repeats no step that a later one may have replaced, so a payout needs FailedSteps", redriveKeepsSteps},
+	{level8, "the attempt after a failure gets the edited payload, also with a stored step", failedRunTakesEdit},
+	{level8, "a new schedule starts without a previous success", newScheduleHasNoSuccess},
+	{upTo8, "a job that returns to the code has the due times of its absence as skipped, and runs none", absenceIsAPause},
+	{level8, "only failures after its return keep such a job paused", returnForgivesFailures},
+	{upTo8, "a paused follower keeps results for its Retention.Age, and then their number", keptResultsExpire},
 }
 
 // addCall gives a run one more call of the work Plain, which ends the run.

@@ -202,10 +202,14 @@ func owedDueTimesStay(c story.Case) {
 }
 
 func pausedFollowerKeepsResults(c story.Case) {
-	if c.Theme != story.Follower || c.Job.Retention != (chronos.Retention{}) {
+	if c.Theme != story.Follower || c.Job.Retention.Age != 0 {
 		return
 	}
 	for was, is := range c.Runs() {
+		isInPause := timeOf(c, story.Pause) < is.Due() && is.Due() < timeOf(c, story.Resume)
+		if c.Job.Retention.Count > 0 && was.Record.Status == "" && isInPause { // the runs after the pause have displaced the record
+			was.Record = story.Record{Due: is.Due(), Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused, Parents: is.Record.Parents}
+		}
 		if was.Record.Reason == chronos.ReasonPaused && len(is.Record.Kept) == was.Record.Parents {
 			was.Record.Kept = is.Record.Kept
 		}
@@ -236,21 +240,6 @@ func pauseFrom(c story.Case, from time.Duration, actor string) {
 	}
 	maps.DeleteFunc(c.Was.Runs, func(_ story.RunID, run *story.Run) bool { return run.Due() > max(from, lastStart(c)) }) // only Resume records them
 	c.Was.States[""] = story.State{Paused: true, PausedBy: actor, Schedule: c.Was.States[""].Schedule}
-}
-
-func returningJobKeepsFailures(c story.Case) {
-	if c.Theme != story.Switched || c.Job.PauseAfterFailures == 0 {
-		return
-	}
-	var failedAt []time.Duration // a job of this theme fails in one row
-	for was := range c.Runs() {
-		if was.Record.Status == chronos.StatusFailed {
-			failedAt = append(failedAt, was.Due())
-		}
-	}
-	if last := c.Job.PauseAfterFailures - 1; last < len(failedAt) && failedAt[last] > lastStart(c) {
-		pauseFrom(c, failedAt[last], "chronos")
-	}
 }
 
 func returningJobKeepsSuccess(c story.Case) {

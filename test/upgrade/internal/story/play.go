@@ -51,7 +51,7 @@ func Play(t *testing.T, s Story) Outcome {
 	for _, plan := range s.Plans {
 		if plan.Every > 0 {
 			plan.Job.Schedule = every(plan.Every)
-			plan.Job.Payload = plan.payload("settings")
+			plan.Job.Payload = plan.payload(JobPayload)
 		}
 		outcome[plan.Job.ID] = &JobOutcome{Runs: map[RunID]*Run{}, States: map[string]State{}}
 		p.jobs[plan.Job.ID] = &job{

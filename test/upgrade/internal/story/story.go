@@ -15,6 +15,9 @@ import (
 // stopTakes is part of each outage, so that all releases start again at the same time, however long they drain.
 const stopTakes = 12 * time.Second
 
+// JobPayload is the payload of each job that has a schedule of its own.
+const JobPayload = "settings"
+
 // A Story is the jobs of a service, and the events in its life. All times count from its beginning.
 type Story struct {
 	Seed   uint64
