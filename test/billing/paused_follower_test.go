@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -65,6 +66,9 @@ func (s shop) wantKept(kept, all int) {
 		for x := range s.Executions(s.Ctx, neverRan) {
 			if _, err := s.Redrive(s.Ctx, x.ID); !errors.Is(err, chronos.ErrConflict) {
 				s.T.Errorf("Redrive of dropped results: %v", err)
+			}
+			if n, err := bridge.Of(s.Scheduler).CountLateRuns(x.ID, time.Time{}, time.Time{}); n != 0 || err != nil {
+				s.T.Errorf("a dry run counts %d of them (%v)", n, err)
 			}
 		}
 		s.must(s.DismissAll(s.Ctx, neverRan))

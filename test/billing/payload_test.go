@@ -162,6 +162,33 @@ func TestRetryTakesOnlyThePayloadOfItsOwnSchedule(t *testing.T) {
 	}
 }
 
+func TestEditedPayloadWaitsWhileTheDiskIsFull(t *testing.T) {
+	full := rig.FullDisks(t)
+	node := "a"
+	fillDisk := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
+		if c.Execution.Attempt == 2 {
+			full.Store(&node)
+			time.Sleep(time.Minute) // the node notices
+		}
+		return ctx, nil
+	}
+	rig.OnDisk(t, chronos.Options{Node: node, Around: []chronos.Around{fillDisk}}, func(r *rig.Node) {
+		s := shop{Node: r}
+		s.MustHandle(attemptsThat("fail"))
+		s.MustPut(chronos.Job{Payload: []byte("wrong")})
+		s.Start()
+		x := s.MustTrigger("job", chronos.TriggerRequest{})
+		pass(6 * time.Minute)
+		s.MustPut(chronos.Job{Payload: []byte("right")})
+		s.must(s.Redrive(s.Ctx, x.ID))
+		pass(2 * time.Minute)
+		s.wantRuns("00:00 wrong")
+		full.Store(nil)
+		pass(time.Minute)
+		s.wantRuns("00:00 right")
+	})
+}
+
 func TestFailureOfARemovedJobShowsItsPayload(t *testing.T) {
 	job := chronos.Job{Schedule: chronos.At(rig.At("01:00:00")), RemoveAfter: true, Payload: []byte("first")}
 	inShop(t, job, attemptsThat("fail"), func(s shop) {
