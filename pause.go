@@ -175,8 +175,9 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED, Selection: sel.inWords(), Note: o.Note}
 	pause := o.command("").GetPause()
 	return s.setPaused(ctx, c, sel, pauseChange{
-		pauses:  true,
-		needs:   o.needs(),
+		pauses: true,
+		needs:  o.needs(),
+		// A job that has only paused itself must learn of the request, or its return to the code would resume it.
 		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPausedFrom != 0 },
 		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
 	})

@@ -13,8 +13,9 @@ func MayRenewPayload(x *Execution) bool {
 	if !x.PayloadKept || last == nil || last.SleepUntil != 0 {
 		return false
 	}
-	hasEnded := x.Status != Status_STATUS_PENDING || last.Number <= x.AttemptsBeforeRedrive
-	return hasEnded || last.Status == Status_STATUS_FAILED || last.Status == Status_STATUS_TIMED_OUT
+	hasEnded := x.Status != Status_STATUS_PENDING
+	isRedriven := last.Number <= x.AttemptsBeforeRedrive
+	return hasEnded || isRedriven || last.Status == Status_STATUS_FAILED || last.Status == Status_STATUS_TIMED_OUT
 }
 
 // RenewedPayload returns the payload that takes the place of an execution's copy, nil if the copy stays.

@@ -17,7 +17,8 @@ func (c *command) redriveCommand() *cobra.Command {
 	var f redriveFlags
 	cmd := &cobra.Command{
 		Use: "redrive JOB|EXECUTION | [JOB] --all", Short: "Run failed executions again, with their payloads",
-		Long: `Run a failed execution again, with the payload and the due time that it had.
+		Long: `Run a failed execution again, with the due time that it had. An item keeps its
+payload, and a scheduled run gets the newest.
 
 For a job, that is the failed run which "chronos why" shows. The IDs of others
 are in "chronos runs JOB --failed --verbose".

@@ -37,5 +37,5 @@ func ErrorText(res dispatch.Result) string {
 		return res.Error
 	}
 	return fmt.Sprintf("%s\nchronos: the redrive has not repeated these failed steps: %s; "+
-		"unless they or later steps have done the work, redrive with RedriveOptions.FailedSteps (--failed-steps)", res.Error, *state.keptSteps.Load())
+		"RedriveOptions.FailedSteps (--failed-steps) repeats them, even if a fallback has done their work", res.Error, *state.keptSteps.Load())
 }
