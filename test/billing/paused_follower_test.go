@@ -156,6 +156,20 @@ func TestResultsOutlastTheDefaultAge(t *testing.T) {
 	})
 }
 
+func TestDismissalDoesNotCoverLaterResults(t *testing.T) {
+	for _, level := range []uint32{raftfsm.Level7, raftfsm.Level} {
+		rig.PlayOlder(t, level, "a")
+		withPausedFollower(t, chronos.Retention{}, chronos.Retention{}, func(s shop) {
+			for range 2 {
+				s.produce(1, 1, time.Second)
+				if n, err := s.DismissAll(s.Ctx, neverRan); n != 1 || err != nil {
+					s.T.Errorf("level %d: DismissAll = %d, %v", level, n, err)
+				}
+			}
+		})
+	}
+}
+
 // An older member would stop at the command that drops them.
 func TestResultsStayBesideAnOlderRelease(t *testing.T) {
 	rig.PlayOlder(t, raftfsm.Level8, "a")
