@@ -109,14 +109,20 @@ func damageEachRun(t *testing.T, c story.Case, rows []intention) {
 		return
 	}
 	for id, run := range c.Is.Runs {
-		if len(run.Calls) == 0 || reflect.DeepEqual(run, c.Was.Runs[id]) {
+		if len(run.Calls) == 0 && run.Record.Status == "" || reflect.DeepEqual(run, c.Was.Runs[id]) {
 			continue
 		}
-		for name, damage := range map[string]func(*story.JobOutcome){
-			"is dropped":          func(o *story.JobOutcome) { delete(o.Runs, id) },
-			"is called once more": func(o *story.JobOutcome) { o.Runs[id].Calls = append(o.Runs[id].Calls, run.LastCall()) },
-			"has another payload": func(o *story.JobOutcome) { o.Runs[id].Calls[len(run.Calls)-1].Payload = "other" },
-		} {
+		damages := map[string]func(*story.JobOutcome){
+			"is dropped":            func(o *story.JobOutcome) { delete(o.Runs, id) },
+			"is called once more":   func(o *story.JobOutcome) { o.Runs[id].Calls = append(o.Runs[id].Calls, story.Call{Began: run.Due()}) },
+			"counts another result": func(o *story.JobOutcome) { o.Runs[id].Record.Parents++ },
+		}
+		if last := len(run.Calls) - 1; last >= 0 {
+			damages["repeats its call"] = func(o *story.JobOutcome) { o.Runs[id].Calls = append(o.Runs[id].Calls, run.LastCall()) }
+			damages["has another payload"] = func(o *story.JobOutcome) { o.Runs[id].Calls[last].Payload = "other" }
+			damages["has another effect"] = func(o *story.JobOutcome) { o.Runs[id].Calls[last].Effects = []string{"other"} }
+		}
+		for name, damage := range damages {
 			if agreesAfter(damage) {
 				t.Errorf("seed %d, job %s: a row hides that the run %q %s", c.Story.Seed, c.Job.ID, id, name)
 			}

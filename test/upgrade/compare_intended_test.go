@@ -3,6 +3,9 @@
 package upgrade
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -76,6 +79,37 @@ func skipBetween(c story.Case, from, to time.Duration) {
 	for due := from.Truncate(c.Every) + c.Every; due < to; due += c.Every {
 		c.Was.Runs[story.DueID("", due)] = &story.Run{Record: story.Record{Due: due, Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused}}
 	}
+}
+
+// resultsDuringPause returns the runs that a job would have followed without its pause, oldest first.
+func resultsDuringPause(c story.Case) (results []*story.Run) {
+	if c.Followed == nil {
+		return nil
+	}
+	on := c.Job.Follow.On
+	for _, run := range c.Followed.Runs {
+		began := run.LastCall().Began
+		isFollowed := on == chronos.FollowAny || (on == chronos.FollowFailure) == (run.Record.Status == chronos.StatusFailed)
+		if isFollowed && timeOf(c, story.Pause) < began && began < timeOf(c, story.Resume) {
+			results = append(results, run)
+		}
+	}
+	slices.SortFunc(results, func(a, b *story.Run) int { return cmp.Compare(a.Due(), b.Due()) })
+	return results
+}
+
+// keepResults gives a paused follower the record of some results, unless there are none.
+func keepResults(c story.Case, results []*story.Run) *story.Record {
+	if len(results) == 0 {
+		return nil
+	}
+	due := results[0].LastCall().Began + c.Takes // the followed job takes as long
+	run := &story.Run{Record: story.Record{Due: due, Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused, Parents: len(results)}}
+	for _, result := range results {
+		run.Record.Kept = append(run.Record.Kept, fmt.Sprintf("%s %s", story.DueID("", result.Due()), result.Record.Status))
+	}
+	c.Was.Runs[story.DueID("", due)] = run
+	return &run.Record
 }
 
 // timeOf returns when the first event with one of some actions happens, or else the end of the story.

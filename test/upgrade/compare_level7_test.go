@@ -202,17 +202,8 @@ func owedDueTimesStay(c story.Case) {
 }
 
 func pausedFollowerKeepsResults(c story.Case) {
-	if c.Theme != story.Follower || c.Job.Retention.Age != 0 {
-		return
-	}
-	for was, is := range c.Runs() {
-		isInPause := timeOf(c, story.Pause) < is.Due() && is.Due() < timeOf(c, story.Resume)
-		if c.Job.Retention.Count > 0 && was.Record.Status == "" && isInPause { // the runs after the pause have displaced the record
-			was.Record = story.Record{Due: is.Due(), Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused, Parents: is.Record.Parents}
-		}
-		if was.Record.Reason == chronos.ReasonPaused && len(is.Record.Kept) == was.Record.Parents {
-			was.Record.Kept = is.Record.Kept
-		}
+	if c.Job.Retention.Age == 0 {
+		keepResults(c, resultsDuringPause(c))
 	}
 }
 

@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -110,54 +109,17 @@ func returnForgivesFailures(c story.Case) {
 }
 
 func keptResultsExpire(c story.Case) {
-	if c.Theme != story.Follower || c.Job.Retention.Age == 0 {
+	if c.Job.Retention.Age == 0 {
 		return
 	}
 	retentionRuns := lastStart(c) + time.Hour
-	cutoff := retentionRuns - c.Job.Retention.Age
-	record := resultsOfPause(c, cutoff)
-	if record == nil || len(record.Kept) == 0 {
-		return
+	results := resultsDuringPause(c)
+	if i := slices.IndexFunc(results, func(r *story.Run) bool { return r.Due() > retentionRuns }); i >= 0 {
+		keepResults(c, results[i:]) // the old record takes no further results
+		results = results[:i]
 	}
-	if i := slices.IndexFunc(record.Kept, func(result string) bool { return dueOf(result) > retentionRuns }); i > 0 {
-		later := *record // the old record takes no further results
-		later.Due = dueOf(record.Kept[i]) + c.Takes
-		later.Kept = record.Kept[i:]
-		later.Parents -= i
-		c.Was.Runs[story.DueID("", later.Due)] = &story.Run{Record: later}
-		record.Kept = record.Kept[:i]
-		record.Parents = i
-	}
-	if dueOf(record.Kept[len(record.Kept)-1]) < cutoff {
+	record := keepResults(c, results)
+	if record != nil && results[len(results)-1].Due() < retentionRuns-c.Job.Retention.Age {
 		record.Kept = nil
 	}
-}
-
-// resultsOfPause returns the earlier release's record of a follower's pause, or nil. The release of level 7 has only the
-// number of the results, and only until the age limit, so the rest comes from the later release.
-func resultsOfPause(c story.Case, cutoff time.Duration) (record *story.Record) {
-	var kept []string
-	for was, is := range c.Runs() {
-		if is.Record.Reason != chronos.ReasonPaused {
-			continue
-		}
-		kept = append(kept, is.Record.Kept...)
-		if record == nil && was.Record.Status == "" && is.Due() < cutoff {
-			was.Record = story.Record{Due: is.Due(), Status: chronos.StatusSkipped, Reason: chronos.ReasonPaused, Parents: is.Record.Parents}
-		}
-		if was.Record.Reason == chronos.ReasonPaused {
-			record = &was.Record
-		}
-	}
-	if record != nil && record.Kept == nil && len(kept) == record.Parents {
-		record.Kept = kept
-	}
-	return record
-}
-
-// dueOf returns the due time in an element of Record.Kept, such as "due 5m0s succeeded".
-func dueOf(result string) time.Duration {
-	text, _, _ := strings.Cut(strings.TrimPrefix(result, "due "), " ")
-	due, _ := time.ParseDuration(text) // any other text shows as a difference
-	return due
 }

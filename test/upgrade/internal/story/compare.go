@@ -13,14 +13,15 @@ import (
 // A Case is one job of a story, as an earlier and a later release have played it.
 type Case struct {
 	Plan
-	Story   Story
-	Was, Is *JobOutcome
+	Story    Story
+	Was, Is  *JobOutcome
+	Followed *JobOutcome // in the earlier release; nil unless the job follows another
 }
 
 // Cases pairs two outcomes of a story.
 func Cases(s Story, earlier, later Outcome) (all []Case) {
 	for _, plan := range s.Plans {
-		all = append(all, Case{plan, s, earlier[plan.Job.ID], later[plan.Job.ID]})
+		all = append(all, Case{plan, s, earlier[plan.Job.ID], later[plan.Job.ID], earlier[plan.Job.Follow.Job]})
 	}
 	return all
 }
@@ -104,14 +105,11 @@ func (c Case) Events(actions ...Action) []Event {
 // Agrees reports whether both releases have played the job alike.
 func (c Case) Agrees() bool { return len(c.Differences()) == 0 }
 
-// Reconcile lets a function edit an intended difference out of the cases that differ. It returns the seeds of the
-// stories in which that has left fewer differences.
+// Reconcile lets a function edit an intended difference into the earlier outcome of each case, so a case that still has
+// the old behavior differs afterwards. It returns the seeds of the stories in which that has left fewer differences.
 func Reconcile(cases []Case, edit func(Case)) (met []uint64) {
 	for _, c := range cases {
 		before := c.distance()
-		if before == 0 {
-			continue
-		}
 		edit(c)
 		if c.distance() < before {
 			met = append(met, c.Story.Seed)

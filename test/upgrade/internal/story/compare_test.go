@@ -56,7 +56,7 @@ func TestReconcileHidesOnlyWhatItWrites(t *testing.T) {
 	if !slices.Equal(met, []uint64{1, 2}) {
 		t.Errorf("met in the stories %v", met)
 	}
-	for seed, want := range []bool{true, true, false, false} {
+	for seed, want := range []bool{false, true, false, false} {
 		if cases[seed].Agrees() != want {
 			t.Errorf("story %d has the differences %v", seed, cases[seed].Differences())
 		}
