@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270102045437-206cddb9acb6
+require github.com/chronos-go/chronos v0.0.0-20270102164230-f85717ce6a8f
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
