@@ -151,6 +151,38 @@ linters:
             - cmp
             - slices
             - time
+        upkeep:
+          list-mode: strict # it knows neither Raft nor the members, and asks its node through upkeep.Node
+          files: ["**/raftfsm/internal/upkeep/**", "!$test"]
+          allow:
+            - context
+            - errors
+            - fmt
+            - hash/fnv
+            - log/slog
+            - slices
+            - strings
+            - sync
+            - time
+            - google.golang.org/protobuf/proto
+            - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/raftfsm/internal/command
+            - github.com/chronos-go/chronos/raftfsm/internal/history
+            - github.com/chronos-go/chronos/raftfsm/internal/rewrite
+            - github.com/chronos-go/chronos/raftfsm/internal/space
+            - github.com/chronos-go/chronos/raftfsm/internal/storage$
+            - github.com/chronos-go/chronos/store$
+        rewrite:
+          list-mode: strict # it knows files, and neither commands nor records
+          files: ["**/raftfsm/internal/rewrite/**", "!$test"]
+          allow:
+            - context
+            - log/slog
+            - sync/atomic
+            - time
+            - github.com/chronos-go/chronos/raftfsm/internal/space
+            - github.com/chronos-go/chronos/raftfsm/internal/storage$
         link:
           list-mode: strict # it carries requests, and knows neither commands nor the state machine
           files: ["**/raftfsm/internal/link/**", "!$test"]

@@ -73,6 +73,7 @@ func (n *Node) startSucceeded() {
 func (n *Node) closeRaft(wait time.Duration) {
 	n.isOpen.Store(false)
 	close(n.closing)
+	n.endLifetime(ErrClosed)
 	if n.proposer != nil {
 		forProposals := wait / 2            // the other half is for Raft's last answers, below
 		if n.left.Load() || n.wasCutOff() { // it gets no more entries, so it would wait in vain
@@ -111,6 +112,7 @@ func (n *Node) stopRaft() {
 	n.closeConnections() // before the wait, because Raft waits for peers that do not answer
 	_ = down.Error()
 	n.tasks.Wait()
+	n.upkeep.Wait()
 	if !endsWithin(barrierWait, n.leadership.wait) {
 		n.log.Warn("chronos: Raft did not answer a barrier before the node closed", "path", n.cfg.Dir)
 	}

@@ -34,7 +34,7 @@ type fsm struct {
 
 	// emptySnapshots is set if nobody ever reads a snapshot. It then only lets Raft shorten the log.
 	emptySnapshots bool
-	omitsContent   atomic.Bool // of the snapshots on a disk; see space.DropLog
+	omitsContent   func() bool // reports whether a snapshot on a disk is written without the state; may be nil
 
 	applied   progress
 	checksums *recentChecksums // nil on a node that is alone

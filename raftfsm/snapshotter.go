@@ -31,7 +31,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.st.Flush(); err != nil {
 		return nil, err
 	}
-	return &snapshotter{content: f.st.Snapshot(), stop: f.stopCh, fail: f.stop, omitsContent: f.omitsContent.Load()}, nil
+	omitsContent := f.omitsContent != nil && f.omitsContent()
+	return &snapshotter{content: f.st.Snapshot(), stop: f.stopCh, fail: f.stop, omitsContent: omitsContent}, nil
 }
 
 // errStale means that a snapshot is older than the state. A leader can send several over different

@@ -202,6 +202,9 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	return d, nil
 }
 
+// Path returns Config.Dir, or "" in memory.
+func (d *Directory) Path() string { return d.path }
+
 // CheckStart returns a DamageError if Raft has started with fewer entries than Open found in the log and
 // the snapshots, so that acknowledged writes would be missing. last is Raft's last index.
 func (d *Directory) CheckStart(last uint64) error {
