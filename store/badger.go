@@ -117,10 +117,13 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *badgerfix.Control, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	if Narrow && !o.InMemory && o.untested != "" && !avoidsOverflow(badgerOptions(dir, o, log)) {
+		return nil, nil, errUnboundedTables
+	}
 	// Badger writes the memtables that it finds to tables, in the background and with its pool.
 	idle := o.NoCompaction && (o.InMemory || !hasMemtableLog(dir))
 	if !o.InMemory {
-		createShortDiscard(dir)
+		prepareDiscard(dir, o)
 	}
 	db, err = badger.Open(badgerOptions(dir, o, log))
 	if err == nil && db.Opts().MemTableSize == memTableSize && !o.NoCompaction {

@@ -76,7 +76,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if o.InMemory {
 		return g, nil
 	}
-	g.logSpace = newLogSpace(dir, fix, o.sparseLogs || o.simulated(), o.onFullDisk)
+	g.logSpace = newLogSpace(dir, fix, o)
 	g.realDir = realPath(dir)
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())

@@ -38,8 +38,8 @@ type logSpace struct {
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
 // them into memory, and on a full disk a write to such a page would end the process. It ignores
 // errors, so that a store opens on a full disk; checkSpace tries again before the first write.
-func newLogSpace(dir string, fix *badgerfix.Control, sparse, onFullDisk bool) *logSpace {
-	m := &logSpace{dir: dir, sparse: sparse}
+func newLogSpace(dir string, fix *badgerfix.Control, o Options) *logSpace {
+	m := &logSpace{dir: dir, sparse: o.sparseLogs || o.simulated()}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return m
@@ -50,16 +50,16 @@ func newLogSpace(dir string, fix *badgerfix.Control, sparse, onFullDisk bool) *l
 			if n, err := strconv.Atoi(digits); err == nil && n >= m.nextLogNumber {
 				m.nextLogNumber = n + 1
 			}
-		} else if strings.HasSuffix(e.Name(), ".vlog") {
+		} else if strings.HasSuffix(e.Name(), ".vlog") && o.mayShortenFiles() {
 			shortenValueLog(path)
 		}
 	}
 	newest := m.path(m.nextLogNumber - 1) // the memtable log to which Badger writes
-	if onFullDisk && !sparse {
+	if o.onFullDisk && !m.sparse {
 		_ = disk.Allocate(newest, 1<<16) // for the record of a pause
 		m.unallocated = newest
 		m.isDeferred.Store(true)
-	} else if sparse || !m.shorten(fix) {
+	} else if m.sparse || !o.mayShortenFiles() || !m.shorten(fix) {
 		m.tryAllocate(newest)
 	}
 	return m

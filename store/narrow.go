@@ -38,6 +38,13 @@ func avoidOverflow(b *badger.Options) {
 	b.BaseTableSize = largest * badgerfile.BufferPerByte / 2 // the buffer has twice this size, rounded up to a power of two
 }
 
+// avoidsOverflow tries whether the options from avoidOverflow do their job. It is for an untested Badger, whose builder may
+// have other buffers.
+func avoidsOverflow(b badger.Options) bool {
+	largest := 2 * b.BaseTableSize / badgerfile.BufferPerByte
+	return badgerfile.BuildsWholeTable(b, int(largest))
+}
+
 // avoidOverflowInMemory is for a state that is not rewritten, and so needs compactions. It makes an overflow unlikely:
 // their tables have 32 MiB, and a first buffer of 128 MiB.
 func avoidOverflowInMemory(b *badger.Options) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/badgerfile"
 )
 
 func rewriteNow(t *testing.T, s *Store) {
@@ -86,5 +87,15 @@ func TestStateBeyondTheAddressSpace(t *testing.T) {
 	}
 	if _, err := Open(s.opts); !errors.As(err, new(*disk.UnfitError)) {
 		t.Error(err)
+	}
+}
+
+// An untested Badger opens if its builder passes the trial. Half the buffer stands for a builder that has changed.
+func TestTrialOfAnUntestedBuilder(t *testing.T) {
+	s := open(t, Options{NoSync: true, untested: "badger v4.99.0"})
+	o := s.live().db.Opts()
+	o.BaseTableSize /= 2
+	if badgerfile.BuildsWholeTable(o, narrowMemtable+batchBytes) {
+		t.Error("a table that has outgrown its buffer counts as whole")
 	}
 }

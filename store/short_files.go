@@ -12,6 +12,8 @@ import (
 // Badger creates files of 29 MiB, of which a small state uses a few pages. Where the system allocates blocks in advance,
 // the store cuts these files short, and lengthens the log of its first memtable before each write. Badger's mappings
 // keep their size, so a write beyond the end of a file would end the process.
+//
+// Only a tested version of Badger is known to make no such write. Any other keeps its files at their full size.
 
 const (
 	shortLogStep = 128 << 10
@@ -22,9 +24,18 @@ const (
 	pageBytes   = 4 << 10
 )
 
-// createShortDiscard creates Badger's statistics of the value log, which Badger takes in any size.
-func createShortDiscard(dir string) {
-	if f, err := os.OpenFile(filepath.Join(dir, "DISCARD"), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err == nil {
+// mayShortenFiles reports whether Badger is known to work with short files.
+func (o Options) mayShortenFiles() bool { return o.untested == "" }
+
+// prepareDiscard creates Badger's statistics of the value log as a short file, or removes that if Badger has to create
+// its own. Nothing depends on the content.
+func prepareDiscard(dir string, o Options) {
+	path := filepath.Join(dir, "DISCARD")
+	if !o.mayShortenFiles() {
+		_ = disk.Remove(path)
+		return
+	}
+	if f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err == nil {
 		_, _ = f.Write(make([]byte, pageBytes)) // Badger gives an empty file its own size
 		_ = f.Close()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
 	"github.com/chronos-go/chronos/store/internal/statedir"
@@ -83,6 +84,8 @@ type Options struct {
 	HoldBackAlways bool
 	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
 	maxRecordsVerifiedInOpen uint64
+	// untested is the result of badgerfix.Untested, unless a test sets it.
+	untested string
 	// largeCompactions is set if the disk and the memory have space for them.
 	largeCompactions bool
 	// onFullDisk opens Badger without allocating its log, which the first write then does.
@@ -157,6 +160,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.maxRecordsVerifiedInOpen == 0 {
 		o.maxRecordsVerifiedInOpen = maxRecordsVerifiedInOpen
+	}
+	if o.untested == "" {
+		o.untested = badgerfix.Untested()
 	}
 	return o
 }
@@ -240,6 +246,9 @@ func (s *Store) openDisk() error {
 		if s.guard, err = NewGuard(s.opts.Dir, GuardOptions{Logger: s.log}); err != nil {
 			return err
 		}
+	}
+	if !s.opts.mayShortenFiles() && !s.opts.Temporary {
+		s.log.Info("chronos: this version of Badger is untested; keeping its files at their full size", "reason", s.opts.untested)
 	}
 	s.opts.largeCompactions = s.guard.HasLargeFloor() && !container.IsSmall()
 	name, err := s.layout.ReadCurrent()

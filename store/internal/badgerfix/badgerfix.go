@@ -1,6 +1,6 @@
 // Package badgerfix works around faults of Badger, and has all code that relies on Badger's unexported fields.
 // A program may build Chronos with a newer Badger, in which these fields have changed. A work-around then does
-// nothing, and logs a warning.
+// nothing, and logs a warning. For what no field reveals, [Untested] tells whether the tests have run with this Badger.
 //
 // These are the faults, each with the test that shows it:
 //
