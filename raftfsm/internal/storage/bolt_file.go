@@ -23,16 +23,9 @@ type boltFile struct {
 	pages     uint64 // number of pages in use; all references are below
 	usedPages []bool
 	buffers   [boltDepthMax + 1][]byte // for the page that is read at each depth
-	buckets   map[string][]string      // keys of the small buckets; "" is the root
-	onEntry   func(key, value []byte)  // receives the entries of the log, in order, and must not keep them; may be nil
+	names     boltNames
+	onEntry   func(key, value []byte) // receives the entries of the log, in order, and must not keep them; may be nil
 }
-
-// All names that raft-boltdb, Raft and this package use in the file. Others are an error, because
-// a value with a damaged name would count as absent.
-var (
-	boltBuckets = []string{"conf", "logs"}
-	boltKeys    = []string{keyLogID, keyNodeID, "CurrentTerm", "LastVoteCand", "LastVoteTerm"}
-)
 
 const (
 	boltMagic      = 0xED0CDAED
@@ -70,21 +63,33 @@ type boltHeader struct {
 }
 
 // checkBoltFile returns nil if Bolt can open the file safely.
-func checkBoltFile(path string) error { return readBoltFile(path, nil) }
+func checkBoltFile(path string) error {
+	_, err := readBoltFile(path, nil)
+	return err
+}
 
 // readBoltFile checks the structure of a Bolt file, which is what raft.db is, and passes the
-// entries of the log to a function. Bolt itself may end the process if a file is damaged.
-func readBoltFile(path string, entry func(key, value []byte)) error {
+// entries of the log to a function. Bolt itself may end the process if a file is damaged. It returns
+// the names of the settings.
+func readBoltFile(path string, entry func(key, value []byte)) (settings []string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	b := &boltFile{f: f, size: info.Size(), buckets: map[string][]string{}, onEntry: entry}
+	b := &boltFile{f: f, size: info.Size(), onEntry: entry}
+	if err := b.checkPages(); err != nil {
+		return nil, err
+	}
+	return b.names.settings, b.names.check()
+}
+
+// checkPages checks all pages below the newest meta page.
+func (b *boltFile) checkPages() error {
 	h, err := b.newestMeta()
 	if err != nil {
 		return err
@@ -99,24 +104,8 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	}
 	b.usedPages = make([]bool, h.pages)
 	const rootDepth = 0
-	if _, err := b.checkTree(h.root, anyKey, rootBucket, rootDepth); err != nil {
-		return err
-	}
-	return b.checkNames()
-}
-
-// checkNames returns an error if the file lacks a bucket, or has an unknown bucket or setting. Names
-// have no checksum, so a setting with a damaged name would otherwise count as absent.
-func (b *boltFile) checkNames() error {
-	if !slices.Equal(b.buckets[rootBucket], boltBuckets) {
-		return fmt.Errorf("holds the buckets %q instead of %q", b.buckets[rootBucket], boltBuckets)
-	}
-	for _, key := range b.buckets["conf"] {
-		if !slices.Contains(boltKeys, key) {
-			return fmt.Errorf("holds the unknown setting %q", key)
-		}
-	}
-	return nil
+	_, err = b.checkTree(h.root, anyKey, rootBucket, rootDepth)
+	return err
 }
 
 // newestMeta returns the meta page that Bolt uses. A file has two, which are written in turns, and
@@ -312,33 +301,34 @@ func (b *boltFile) checkChild(branch []byte, i int, allowed keyRange, bucket str
 	return b.checkTree(childID, allowed, bucket, depth+1)
 }
 
-// checkValue checks a value on a leaf page of a bucket. The root holds only
-// buckets, which are checked with all their pages. Other buckets hold only plain values. Log entries
-// go to onEntry; all other keys are collected for checkNames.
+// checkValue checks a value on a leaf page of a bucket, and a bucket with all its pages. The root holds only
+// buckets, and those of the log and the settings hold none. Log entries go to onEntry.
 func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
-	if inRoot := bucket == rootBucket; v.bucket != inRoot {
-		return errors.New("bucket and value mixed up")
-	}
-	if bucket == "logs" {
+	switch {
+	case bucket == rootBucket && v.bucket:
+		b.names.buckets = append(b.names.buckets, string(key))
+		return b.checkBucket(string(key), v.data, depth)
+	case bucket == logsBucket && !v.bucket:
 		if len(key) != 8 {
 			return errors.New("malformed log index")
 		}
 		if b.onEntry != nil {
 			b.onEntry(key, v.data)
 		}
-		return nil
+	case bucket == settingsBucket && !v.bucket:
+		b.names.addSetting(key, v.data)
+	case bucket == rootBucket, bucket == logsBucket, bucket == settingsBucket:
+		return errors.New("bucket and value mixed up")
+	case v.bucket: // within one that Chronos does not know
+		return b.checkBucket(bucket, v.data, depth)
 	}
-	b.buckets[bucket] = append(b.buckets[bucket], string(key))
-	if !v.bucket {
-		return nil
-	}
-	return b.checkBucket(string(key), v.data, depth)
+	return nil
 }
 
 // checkBucket checks all pages of a bucket. value is what Bolt stores under the bucket's name: a
 // header as long as that of a page, which begins with the ID of the bucket's root page.
 func (b *boltFile) checkBucket(name string, value []byte, depth int) error {
-	if len(value) < boltPageHeader {
+	if len(value) < boltPageHeader || depth >= boltDepthMax {
 		return errors.New("bucket out of bounds")
 	}
 	if root := binary.NativeEndian.Uint64(value); root != 0 {

@@ -70,7 +70,7 @@ func FuzzLogFile(f *testing.F) {
 			t.Fatal(err)
 		}
 		entries := 0
-		if readBoltFile(path, func(_, _ []byte) { entries++ }) == nil && entries > len(content)/16 {
+		if _, err := readBoltFile(path, func(_, _ []byte) { entries++ }); err == nil && entries > len(content)/16 {
 			t.Fatalf("%d entries in %d bytes", entries, len(content))
 		}
 	})

@@ -56,3 +56,8 @@ func verifyAndRemoveChecksum(l *raft.Log) error {
 func stableChecksum(key, val []byte) uint32 {
 	return crc32.Update(crc32.Checksum(append(bytes.Clone(key), 0), castagnoli), castagnoli, val)
 }
+
+// isIntactSetting reports whether a stored setting begins with the checksum of its key and the rest.
+func isIntactSetting(key, checksummed []byte) bool {
+	return len(checksummed) >= checksumSize && binary.BigEndian.Uint32(checksummed) == stableChecksum(key, checksummed[checksumSize:])
+}

@@ -133,6 +133,7 @@ func openLog(dir string, noSync bool) (*LogStore, *logContents, error) {
 	l := newLogStore(b, path)
 	l.boltTxIDBeforeOpen = found
 	l.noSync = noSync
+	l.settings = contents.settings
 	return l, contents, nil
 }
 
@@ -166,11 +167,12 @@ func (s *LogStore) identity() (logID, nodeID string, err error) {
 	return string(log), string(node), nil
 }
 
-// logContents is what a start must know about the entries of raft.db.
+// logContents is what a start must know about the entries and settings of raft.db.
 type logContents struct {
-	extent  logExtent
-	members []*raft.Log // the intact entries that list the members, in order
-	sizes   []int32     // of the intact entries, in order
+	extent   logExtent
+	members  []*raft.Log // the intact entries that list the members, in order
+	sizes    []int32     // of the intact entries, in order
+	settings []string    // their names
 }
 
 // readLog checks the pages and the entries of raft.db, in one pass. It parses the file itself, because Bolt is slow,
@@ -178,7 +180,8 @@ type logContents struct {
 func readLog(path string) (*logContents, error) {
 	c := &logContents{}
 	decode := newEntryDecoder()
-	err := readBoltFile(path, func(key, value []byte) {
+	var err error
+	c.settings, err = readBoltFile(path, func(key, value []byte) {
 		index := binary.BigEndian.Uint64(key)
 		c.extent.extendTo(index)
 		entry, err := decode(value)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,6 +56,7 @@ type LogStore struct {
 	failed error
 
 	writeLock chan struct{} // held during a write; a channel, because simulated time must go on meanwhile
+	settings  []string      // their names, for RewriteLog; writeLock guards them
 	watermark *watermark    // nil in memory and with NoSync
 
 	beforeWrite func() error // see Config.BeforeLogWrite
@@ -326,6 +328,9 @@ func (s *LogStore) Set(key, val []byte) error {
 			if s.beforeSet != nil {
 				s.beforeSet()
 			}
+			if !slices.Contains(s.settings, string(key)) {
+				s.settings = append(s.settings, string(key))
+			}
 			return s.backend.Set(key, checksummed)
 		})
 		if err == nil {
@@ -346,8 +351,7 @@ func (s *LogStore) Get(key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(checksummed) < checksumSize ||
-		binary.BigEndian.Uint32(checksummed) != stableChecksum(key, checksummed[checksumSize:]) {
+	if !isIntactSetting(key, checksummed) {
 		return nil, fmt.Errorf("%s: %s: %w", s.path, key, errChecksum)
 	}
 	return bytes.Clone(checksummed[checksumSize:]), nil

@@ -37,7 +37,6 @@ func NodeName(cfg Config) (name string, err error) {
 		}
 		defer db.Close()
 		return db.View(func(tx *bbolt.Tx) error {
-			const settingsBucket = "conf" // raft-boltdb's
 			name = string(tx.Bucket([]byte(settingsBucket)).Get([]byte(keyNodeID))[checksumSize:])
 			return nil
 		})

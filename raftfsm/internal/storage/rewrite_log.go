@@ -144,19 +144,31 @@ func (w *logRewrite) finish(ctx context.Context) error {
 	if err := errors.Join(s.failure(), w.copyEntries(ctx)); err != nil {
 		return err
 	}
-	for _, key := range boltKeys {
-		value, err := s.backend.Get([]byte(key))
-		if err == nil {
-			err = w.to.Set([]byte(key), value)
-		}
-		if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-			return err
-		}
+	if err := w.copySettings(); err != nil {
+		return err
 	}
 	if err := errors.Join(w.to.Sync(), w.to.Close()); err != nil {
 		return err
 	}
 	return w.replace(s.path, func() error { return s.reopenAfter(w.draft.rename) })
+}
+
+// copySettings copies all settings, also those that Chronos does not know.
+func (w *logRewrite) copySettings() error {
+	for _, name := range w.log.settings {
+		key := []byte(name)
+		if _, err := w.to.Get(key); err == nil { // raft-boltdb has written it, so it is about the new file
+			continue
+		}
+		value, err := w.log.backend.Get(key)
+		if err == nil {
+			err = w.to.Set(key, value)
+		}
+		if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+			return err
+		}
+	}
+	return nil
 }
 
 // reopenAfter closes raft.db for a function that replaces it, and opens it again. After an error the node stops,

@@ -39,7 +39,7 @@ const leafMax = 64 << 20
 func checksumsInTree(path string) map[uint64]uint32 {
 	sums := map[uint64]uint32{}
 	decode := newEntryDecoder()
-	_ = readBoltFile(path, func(_, value []byte) {
+	_, _ = readBoltFile(path, func(_, value []byte) {
 		if l, err := decode(value); err == nil {
 			sums[l.Index] = logChecksum(l)
 		}

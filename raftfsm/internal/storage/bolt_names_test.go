@@ -1,0 +1,103 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"go.etcd.io/bbolt"
+)
+
+// logWith returns the path of a new log in which Raft has also stored some settings.
+func logWith(t *testing.T, settings ...string) string {
+	t.Helper()
+	draft := &logDraft{dir: t.TempDir(), logID: "l", nodeID: "n", term: 1, noSync: true}
+	draft.fill = func(l *LogStore) (err error) {
+		for _, name := range settings {
+			err = errors.Join(err, l.SetUint64([]byte(name), 7))
+		}
+		return err
+	}
+	if err := draft.write(); err != nil {
+		t.Fatal(err)
+	}
+	return draft.path()
+}
+
+// changeBolt changes a file as another version of raft-boltdb may, without the checksums of LogStore.
+func changeBolt(t *testing.T, path string, change func(*bbolt.Tx) error) {
+	t.Helper()
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoFreelistSync: true, NoSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Update(change), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func addOwnNames(tx *bbolt.Tx) error {
+	outer, err := tx.CreateBucket([]byte("meta"))
+	if err != nil {
+		return err
+	}
+	inner, err := outer.CreateBucket([]byte(logsBucket)) // which has no entries
+	if err != nil {
+		return err
+	}
+	return errors.Join(inner.Put([]byte("key"), make([]byte, 9000)), tx.Bucket([]byte(settingsBucket)).Put([]byte("Format"), []byte{2}))
+}
+
+func TestNewNamesAreNoDamage(t *testing.T) {
+	for _, vote := range [][]string{nil, voteSettings} {
+		path := logWith(t, append([]string{"CommitIndex", "PreVoteTerm"}, vote...)...)
+		changeBolt(t, path, addOwnNames)
+		if err := checkBoltFile(path); err != nil {
+			t.Errorf("with the settings %q: %v", vote, err)
+		}
+	}
+}
+
+func TestEachWrongBitInANameIsDamage(t *testing.T) {
+	path := logWith(t, voteSettings...)
+	changeBolt(t, path, addOwnNames)
+	file, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range slices.Concat(firstSettings, voteSettings, []string{logsBucket, settingsBucket, "LastVote"}) { // the last hits two
+		for bit := range 8 * len(name) {
+			wrong := []byte(name)
+			wrong[bit/8] ^= 1 << (bit % 8)
+			b := &boltFile{f: bytes.NewReader(bytes.ReplaceAll(file, []byte(name), wrong)), size: int64(len(file))}
+			if b.checkPages() == nil && b.names.check() == nil {
+				t.Errorf("%q passes for %q", wrong, name)
+			}
+		}
+	}
+}
+
+func TestRewriteKeepsUnknownSettings(t *testing.T) {
+	path := logWith(t, "Earlier")
+	draft := &logDraft{dir: filepath.Dir(path)}
+	if err := draft.rename(); err != nil {
+		t.Fatal(err)
+	}
+	log, _, err := openLog(draft.dir, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	w := &logRewrite{log: log, draft: draft, replace: func(_ string, rename func() error) error { return rename() }}
+	if err := errors.Join(log.SetUint64([]byte("Later"), 7), w.run(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]uint64{keyTerm: 1, "Earlier": 7, "Later": 7} {
+		if got, err := log.GetUint64([]byte(name)); got != want {
+			t.Errorf("%s is %d: %v", name, got, err)
+		}
+	}
+}
