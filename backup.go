@@ -3,13 +3,12 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
-	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/autobackup"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/restore"
@@ -358,73 +357,54 @@ type BackupStatus struct {
 }
 
 // backupStatus returns NodeStatus.Backup.
-func (s *Scheduler) backupStatus() *BackupStatus {
-	if s.backups == nil {
-		return nil
-	}
-	st := s.backups.Status()
-	if errors.Is(st.Err, backups.ErrOtherWriter) {
-		st.Err = fmt.Errorf("%w: %w", ErrConflict, st.Err)
-	}
-	return &BackupStatus{Newest: st.Newest.Time, Name: st.Newest.Name, Overdue: st.Overdue, Err: st.Err}
-}
+func (s *Scheduler) backupStatus() *BackupStatus { return (*BackupStatus)(s.backups.Status()) }
 
-// startBackups restores the newest backup if the options ask for it, and then begins to write backups.
-func (s *Scheduler) startBackups(ctx context.Context) error {
-	b := s.options.Backups
-	if b == nil {
-		return nil
-	}
-	if b.Restore != nil {
-		start := restore.Start{
-			Options: restore.Options(*b.Restore), Store: b.Store, Lock: s.storeLock, Required: b.Required, ReadOnly: b.ReadOnly,
-			RestoreBefore: b.RestoreBefore, LockTimeout: s.options.LockTimeout, LateDiscovery: s.lateDiscovery,
-		}
-		if c := s.options.Cluster; c != nil {
-			start.JoinTimeout = c.JoinTimeout
-		}
-		if err := s.restorer.AtStart(ctx, start); err != nil {
-			return err
-		}
-		if err := s.node.SettleFirstLevel(ctx); err != nil {
-			return errs.Translate(err)
+// forAutobackup returns the options that concern the automatic backups.
+func (o *Options) forAutobackup() autobackup.Options {
+	var out autobackup.Options
+	if b := o.Backups; b != nil {
+		out = autobackup.Options{
+			Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, CloseTimeout: b.CloseTimeout,
+			Restore: (*restore.Options)(b.Restore), Required: b.Required, RestoreBefore: b.RestoreBefore, ReadOnly: b.ReadOnly,
 		}
 	}
-	if !b.ReadOnly {
-		s.storeLock.Hold()
-		s.backups = backups.Start(s.backupsConfig())
+	out.Node = o.Node
+	out.Dir = o.Dir
+	out.LockTimeout = o.LockTimeout
+	if c := o.Cluster; c != nil {
+		out.Cluster = &autobackup.Cluster{ID: c.ID, Ephemeral: c.Ephemeral, Replicas: c.Replicas, JoinTimeout: c.JoinTimeout}
 	}
-	return nil
+	return out
 }
 
-// newStoreLock returns the lock on the store of backups, nil if the scheduler writes none.
-func (s *Scheduler) newStoreLock() *backups.Lock {
-	b := s.options.Backups
-	if b == nil || b.ReadOnly {
-		return nil
+// autobackupNode connects the automatic backups with the scheduler.
+func (s *Scheduler) autobackupNode() autobackup.Node {
+	return autobackup.Node{
+		Logger:      s.log,
+		State:       func() *store.Store { return s.node.Store() },
+		WholeLog:    s.wholeLogState,
+		Write:       s.writeBackup,
+		Restore:     s.restoreAtStart,
+		CatchUp:     s.commits.CatchUp,
+		Claim:       s.claimBackup,
+		Seal:        s.commits.Seal,
+		Identity:    func() string { return s.node.Identity() },
+		IsLeader:    func() bool { return s.node.IsLeader() },
+		OthersGoOn:  s.othersGoOn,
+		Err:         func() error { return s.node.Err() },
+		Warnings:    func() []raftfsm.Warning { return s.node.Warnings() },
+		Busy:        s.dispatcher.Rush,
+		TimeToClose: s.stopTimer.CloseTimeout,
 	}
-	return backups.NewLock(backups.LockConfig{
-		Store: b.Store, Logger: s.log, Node: s.options.Node,
-		Scheduler: func() string { return s.node.Identity() }, Leads: func() bool { return s.node.IsLeader() },
-	})
 }
 
-// isDisplaced reports whether another scheduler has taken the store of backups, and this scheduler should get
-// no more work. That is so if the other scheduler still runs, or if the next start depends on backups that this
-// scheduler cannot write.
-func (s *Scheduler) isDisplaced() bool {
-	return s.backups != nil && s.backups.Status().Displaced && (s.livesOnBackups() || s.storeLock.HasRival())
-}
-
-// backupsConfig connects the automatic backups with the scheduler.
-func (s *Scheduler) backupsConfig() backups.Config {
-	b := s.options.Backups
-	return backups.Config{
-		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
-		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock, RestoreBefore: b.RestoreBefore,
-		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.CatchUp, Claim: s.claimBackup, WholeLog: s.wholeLogState,
-		Write: s.writeBackup, Busy: s.dispatcher.Rush,
+// restoreAtStart restores a backup if the state has never been used. Only then can the node settle its first feature
+// level, which depends on what the backup has brought.
+func (s *Scheduler) restoreAtStart(ctx context.Context, start restore.Start) error {
+	if err := s.restorer.AtStart(ctx, start); err != nil {
+		return err
 	}
+	return errs.Translate(s.node.SettleFirstLevel(ctx))
 }
 
 // claimBackup records a backup's number and ticket in the state, by which the scheduler later recognizes the
@@ -440,178 +420,15 @@ func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) erro
 	return cmp.Or(err, errs.ResultError(res))
 }
 
-// lastBackup is how far a stop has come with its last backup.
-type lastBackup struct {
-	ends time.Time // the deadline of the last backup; zero if none was tried
-	err  error     // why the store may lack something; closeMu guards it
-	// isOptional says that other nodes go on with the state, so that no start depends on the last backup.
-	isOptional bool
-	isFinal    bool // a backup that was not optional has been tried, and no other follows
-}
-
-// closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
-const closeReserve = 3 * time.Second
-
-// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on. A single replica
-// tries even then: its successor has the only copy, and a new release is most likely to crash at first.
-func (s *Scheduler) stopBackups() {
-	if s.backups == nil {
-		return
-	}
-	s.lastBackup.isOptional = s.othersGoOn()
-	if s.lastBackup.isOptional && !s.isSingleReplica() {
-		s.backups.Stop()
-		return
-	}
-	s.writeLastBackup()
-}
-
 // othersGoOn reports whether a majority of the voters runs jobs without this node.
 func (s *Scheduler) othersGoOn() bool {
 	return s.options.Cluster != nil && s.node.Status().LeaderID != "" && s.agent.OthersGoOn()
 }
 
-// closeAsLastNode writes the last backup of an ephemeral node that has found no successor. It logs an error if
-// no backup has the state.
-func (s *Scheduler) closeAsLastNode() {
-	if s.backups != nil { // the nodes that went on may have gone, too
-		s.lastBackup.isOptional = false
-		s.writeLastBackup()
+// saveOrphan backs up a single replica that has lost its predecessor.
+func (s *Scheduler) saveOrphan(ctx context.Context, n *raftfsm.Node) error {
+	if s.node == nil { // New has not returned, and this is its goroutine
+		s.node = n
 	}
-	if s.backups != nil && s.backups.HasAll() {
-		s.log.Info("chronos: ephemeral node closes without a successor; a backup has its state", "name", s.backups.Status().Newest.Name)
-		return
-	}
-	s.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
-		"node", s.options.Node, "path", s.options.Dir,
-		"advice", "if no other node runs, start a node with this directory, or restore a backup")
-}
-
-// writeLastBackup writes a backup within the time of the stop, if something has changed. If that backup was
-// optional, a second call writes another, because the successor may have accepted more writes and then died.
-func (s *Scheduler) writeLastBackup() {
-	if s.lastBackup.isFinal {
-		return
-	}
-	s.lastBackup.isFinal = !s.lastBackup.isOptional
-	s.commits.Seal()
-	ctx, cancel := s.lastBackupContext()
-	defer cancel()
-	s.lastBackup.ends, _ = ctx.Deadline()
-	s.backups.StopForLast(ctx)
-	if err := s.node.Err(); err == nil {
-		alone := s.options.Cluster == nil
-		s.lastBackup.err = s.backups.WriteLast(ctx, alone)
-	} else if !errors.Is(err, raftfsm.ErrSaved) && !s.backups.HasAll() { // a node that has stopped itself may have a wrong state
-		s.lastBackup.err = errs.Translate(err)
-	}
-}
-
-// lastBackupContext ends after Backups.CloseTimeout, by default when the rest of the stop needs its time.
-func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
-	limit := s.options.Backups.CloseTimeout
-	if left := s.stopTimer.CloseTimeout(); limit == 0 {
-		limit = max(left/2, left-closeReserve)
-	}
-	cause := fmt.Errorf("%w after %v; raise Backups.CloseTimeout", context.DeadlineExceeded, limit.Round(100*time.Millisecond))
-	return context.WithTimeoutCause(context.Background(), limit, cause)
-}
-
-// releaseStore releases the lock on the store of backups in the background, so that the next scheduler can
-// restore while this scheduler closes its files.
-func (s *Scheduler) releaseStore() {
-	if s.storeLock == nil {
-		return
-	}
-	limit := min(s.stopTimer.CloseTimeout()/2, closeReserve)
-	end := backups.Left
-	switch last := &s.lastBackup; {
-	case last.isOptional:
-	case last.err != nil:
-		end = backups.Unsaved
-	case !last.ends.IsZero():
-		limit = max(limit, time.Until(last.ends))
-		end = backups.Saved
-	}
-	s.background.Go(func() { s.storeLock.Release(limit, end) })
-}
-
-// livesOnBackups reports whether the next start may have no state except the backups.
-func (s *Scheduler) livesOnBackups() bool {
-	c := s.options.Cluster
-	return s.options.Backups.Restore != nil || (c != nil && c.Ephemeral)
-}
-
-// lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
-func (s *Scheduler) lastBackupError() error {
-	err := s.lastBackup.err
-	if err == nil || s.lastBackup.isOptional || !s.livesOnBackups() {
-		return nil
-	}
-	if errors.Is(err, backups.ErrOtherWriter) {
-		err = errs.Also(err, ErrConflict)
-	}
-	lacks := "all changes"
-	if newest := s.backups.Status().Newest; newest.Name != "" {
-		lacks = "the changes since " + newest.Time.Format(time.RFC3339)
-	}
-	return fmt.Errorf("chronos: the last backup has failed, so a start with an empty directory may lack %s: %w", lacks, err)
-}
-
-// backUpFailedStart writes the last backup of an ephemeral node whose start has found no leader. It may be the only
-// survivor of its cluster, and its directory ends with its pod.
-func (s *Scheduler) backUpFailedStart() {
-	b := s.options.Backups
-	c := s.options.Cluster
-	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
-		return
-	}
-	ctx, cancel := s.lastBackupContext()
-	defer cancel()
-	backups.WriteOnlyLast(ctx, s.leaderlessBackupsConfig())
-}
-
-// leaderlessBackupsConfig configures backups for a node without a leader. Its claims fail at once, instead of
-// waiting for a leader.
-func (s *Scheduler) leaderlessBackupsConfig() backups.Config {
-	cfg := s.backupsConfig()
-	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
-	return cfg
-}
-
-// isSingleReplica reports whether the scheduler is a cluster only so that it can hand over to its successor.
-func (s *Scheduler) isSingleReplica() bool {
-	c := s.options.Cluster
-	return c != nil && c.Ephemeral && c.Replicas == 1
-}
-
-// orphanSaver returns the function that backs up a single replica which has lost its predecessor. It returns
-// nil if the next start would not restore that backup.
-func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
-	b := s.options.Backups
-	if b == nil || b.Restore == nil || b.ReadOnly {
-		return nil
-	}
-	return func(ctx context.Context, n *raftfsm.Node) error {
-		if s.node == nil { // New has not returned, and this is its goroutine
-			s.node = n
-		}
-		return backups.SaveOrphan(ctx, s.leaderlessBackupsConfig())
-	}
-}
-
-// lateDiscovery returns an error if a single replica has formed its own cluster, and only then discovered its
-// predecessor. Waiting for the predecessor's lock would be futile, because the platform may keep the
-// predecessor running until this node is ready.
-func (s *Scheduler) lateDiscovery() error {
-	if !s.isSingleReplica() {
-		return nil
-	}
-	for _, w := range s.node.Warnings() {
-		if w.Kind == raftfsm.OtherCluster {
-			return errs.Also(fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
-				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), ErrLocked)
-		}
-	}
-	return nil
+	return s.backups.SaveOrphan(ctx)
 }

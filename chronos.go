@@ -13,7 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/autobackup"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/container"
@@ -241,9 +241,7 @@ type Scheduler struct {
 	eventLog    *logging.Log
 	finder      *findings.Finder
 	findingsLog *findings.Watcher
-	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
-	storeLock   *backups.Lock   // nil unless the scheduler writes backups
-	lastBackup  lastBackup
+	backups     *autobackup.LifeCycle
 	hub         *hub
 	outcomes    outcomeCounts
 	schedules   schedule.Cache           // of stored jobs
@@ -311,12 +309,11 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, chosenRetention: retention, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.rollout = newRollout(s)
 	s.makeParts()
-	s.storeLock = s.newStoreLock()
 	cfg := s.nodeConfig()
 	cfg.KeepHistory = retention.Age != 0 || retention.Count != 0
 	cfg.OnNoLeader = func(n *raftfsm.Node) {
 		s.node = n
-		s.backUpFailedStart()
+		s.backups.SaveFailedStart()
 	}
 	s.node, err = raftfsm.OpenNodeContext(ctx, cfg)
 	if err != nil {
@@ -328,7 +325,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	s.eventLog.Start()
 	if err := errors.Join(s.restorer.RemoveScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
 		if s.node.Status().LeaderID == "" {
-			s.backUpFailedStart()
+			s.backups.SaveFailedStart()
 		}
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
@@ -336,7 +333,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if plan, found := s.node.PlanOfPeersFile(); found {
 		s.recordRecovery(ctx, plan, "")
 	}
-	if err := s.startBackups(ctx); err != nil {
+	if err := s.backups.Start(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.outcomes.start()
@@ -364,7 +361,7 @@ func (s *Scheduler) Close() error {
 		s.closeErr = s.close()
 		s.closeFinished = !errors.Is(s.closeErr, ErrDiskFull) && !errors.Is(s.closeErr, raftfsm.ErrNotClosed)
 	}
-	if err := s.lastBackupError(); err != nil {
+	if err := s.backups.CloseError(); err != nil {
 		return errors.Join(err, s.closeErr)
 	}
 	return s.closeErr
@@ -392,15 +389,16 @@ func (s *Scheduler) close() error {
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
 	s.rollout.stopWatchers()
 	s.overdueJobs.Stop()
-	s.stopBackups()
+	s.backups.Stop()
 	s.agent.Stop()
 	s.eventLog.Stop()
 	if s.options.Cluster != nil && s.node.Depart(s.stopTimer.DepartTimeout()) {
-		s.closeAsLastNode()
+		s.backups.CloseAsLastNode()
 	}
-	s.releaseStore()
+	s.backups.ReleaseLock()
 	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
 	s.background.Wait()
+	s.backups.Wait()
 	s.dispatcher.Close()
 	s.releasePort()
 	s.hub.close()
@@ -453,9 +451,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		declared()
 	}
 	err = s.runJobs(ctx, runCtx, starts, defining)
-	if s.backups != nil {
-		s.backups.Hurry()
-	}
+	s.backups.BeginDrain()
 	defining.end()
 	return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()), s.defined.mistakes())
 }

@@ -516,7 +516,7 @@ func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, 
 	if req.Confirmation != "" {
 		s.recordRecovery(ctx, plan, actor)
 		s.awaitLease(ctx)
-		s.continueBackups(ctx)
+		s.backups.ContinueAfterRecovery(ctx)
 	}
 	return Recovery{
 		Confirmation: plan.Epoch, Done: req.Confirmation != "", Survivors: plan.Survivors, Leader: plan.Leader,
@@ -552,25 +552,6 @@ func (s *Scheduler) awaitLease(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-	}
-}
-
-// continueBackups lets the automatic backups go on after a recovery, also if the lost nodes have written a newer one
-// than the survivors know. A store that fails does not fail the recovery.
-func (s *Scheduler) continueBackups(ctx context.Context) {
-	if s.backups == nil {
-		return
-	}
-	const limit = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	name, err := s.backups.AdoptNewest(ctx, s.options.Cluster.ID)
-	if err != nil {
-		s.log.Error("chronos: cannot continue the backups after the recovery; when the store works, repeat it with the same confirmation", "error", err,
-			"advice", "repair the backup store, then repeat chronos recover with the same --confirm")
-	} else if name != "" {
-		s.log.Warn("chronos: the newest backup has writes that the recovery has lost; copy it within an hour if you need them", "name", name,
-			"advice", "copy the named file out of the backup store; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum")
 	}
 }
 

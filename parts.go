@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/autobackup"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -38,6 +39,7 @@ func (s *Scheduler) makeParts() {
 		Commits: s.commits, Agent: s.agent, DueTimes: s.dueTimes, Logger: s.log,
 		Node: s.options.Node, Dir: s.options.Dir, InMemory: s.options.InMemory,
 	}
+	s.backups = autobackup.New(s.options.forAutobackup(), s.autobackupNode())
 	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
 	s.finder = findings.NewFinder(s.view, s.now, s.nodeFacts)
@@ -54,12 +56,7 @@ func (s *Scheduler) fillBridge() {
 	b.Source = s.source()
 	b.Requests = s.commits.Requests()
 	b.JobQueues = func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) }
-	b.BackupListingTime = func() time.Duration {
-		if s.storeLock == nil {
-			return 0
-		}
-		return s.storeLock.ListingTime()
-	}
+	b.BackupListingTime = func() time.Duration { return s.backups.ListingTime() }
 	b.BackupOwnState = s.backupOwnState
 	b.Reschedule = s.reschedule
 	b.CountLateRuns = s.countLateRuns
@@ -108,7 +105,9 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = c.raftCluster()
 		cfg.StartTimeout = c.JoinTimeout
-		cfg.SaveOrphan = s.orphanSaver()
+		if s.backups.CanSaveOrphan() {
+			cfg.SaveOrphan = s.saveOrphan
+		}
 		if c.FastTakeover {
 			// The others take a closed port for a dead process, so keep it open while handlers run.
 			s.lingering = agent.Linger(c.Listener)

@@ -1,4 +1,6 @@
-// Package backups writes a scheduler's automatic backups to a store, verifies them and removes old ones.
+// Package backups writes a scheduler's automatic backups to a store, verifies them and removes old ones. It owns the
+// files and their lock, and does not know why a scheduler starts or stops. Package autobackup decides when to start a
+// Keeper, when to restore, and whether a stop needs a last backup.
 //
 // A Lock makes a new scheduler wait for the last backup of its predecessor. It cannot stop a writer that was taken for dead.
 // Nor can it stop a copy of a writer's directory, which looks like the original. So these rules keep two writers apart:

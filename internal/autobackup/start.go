@@ -1,0 +1,54 @@
+package autobackup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/restore"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// Start restores the newest backup if the options ask for it, and then begins to write backups.
+func (l *LifeCycle) Start(ctx context.Context) error {
+	if l.options.Restore != nil {
+		if err := l.node.Restore(ctx, l.whatToRestore()); err != nil {
+			return err
+		}
+	}
+	if l.options.writes() {
+		l.lock.Hold()
+		l.keeper = backups.Start(l.keeperConfig())
+	}
+	return nil
+}
+
+// whatToRestore says which backup a new scheduler loads, and how long it waits for the lock.
+func (l *LifeCycle) whatToRestore() restore.Start {
+	o := &l.options
+	start := restore.Start{
+		Options: *o.Restore, Store: o.Store, Lock: l.lock, Required: o.Required, ReadOnly: o.ReadOnly,
+		RestoreBefore: o.RestoreBefore, LockTimeout: o.LockTimeout, LateDiscovery: l.lateDiscovery,
+	}
+	if o.Cluster != nil {
+		start.JoinTimeout = o.Cluster.JoinTimeout
+	}
+	return start
+}
+
+// lateDiscovery returns an error if a single replica has formed its own cluster, and only then discovered its
+// predecessor. Waiting for the predecessor's lock would be futile, because the platform may keep the
+// predecessor running until this node is ready.
+func (l *LifeCycle) lateDiscovery() error {
+	if !l.options.isSingleReplica() {
+		return nil
+	}
+	for _, w := range l.node.Warnings() {
+		if w.Kind == raftfsm.OtherCluster {
+			return errs.Also(fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
+				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), errs.ErrLocked)
+		}
+	}
+	return nil
+}
