@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/roster"
+	"github.com/chronos-go/chronos/internal/typedjson"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -66,15 +65,18 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	job.Labels = maps.Clone(job.Labels)
 	job.Placement.Labels = maps.Clone(job.Placement.Labels)
 	job.Follow.Labels = maps.Clone(job.Follow.Labels)
-	d := &definedJob{job: job, place: placeOfCall(), mistake: checkJSONType("payload", reflect.TypeFor[T]())}
-	if _, err := decodePayload[T](job.Payload); err != nil && d.mistake == nil {
+	d := &definedJob{job: job, place: placeOfCall()}
+	if err := typedjson.CheckType(reflect.TypeFor[T]()); err != nil {
+		d.mistake = invalid("payload", "%v", err)
+	}
+	if _, err := typedjson.Decode[T](job.Payload); err != nil && d.mistake == nil {
 		d.mistake = invalid("Job.Payload", "%v", err)
 	}
 	if fn == nil {
 		d.mistake = invalid("fn", "is nil")
 	}
 	s.define(d, func(ctx context.Context, x Execution) error {
-		payload, err := decodePayload[T](x.Payload)
+		payload, err := typedjson.Decode[T](x.Payload)
 		if err != nil {
 			return Permanent(&undecodableError{error: fmt.Errorf("payload of %s %w", x.Job, err), atOnce: true})
 		}
@@ -156,56 +158,6 @@ func marshalPayload[T any](payload T) ([]byte, error) {
 		return nil, invalid("payload", "cannot be stored as JSON: %v", err)
 	}
 	return data, nil
-}
-
-// decodePayload decodes JSON into a T. It ignores unknown fields, because another release of the program may
-// have them. But it refuses an object in which all fields are unknown, because that payload was meant for
-// another job.
-func decodePayload[T any](data []byte) (payload T, err error) {
-	if len(data) == 0 {
-		return payload, nil
-	}
-	err = json.Unmarshal(data, &payload)
-	if v := reflect.Indirect(reflect.ValueOf(&payload).Elem()); err == nil && v.Kind() == reflect.Struct && v.NumField() > 0 && v.IsZero() {
-		err = checkSomeFieldIsKnown[T](data)
-	}
-	if err != nil {
-		err = fmt.Errorf("is not a %v: %w", reflect.TypeFor[T](), err)
-	}
-	return payload, err
-}
-
-// checkSomeFieldIsKnown refuses a JSON object that has fields, but no field of T. It decodes the fields one by
-// one, so that encoding/json decides which names match.
-func checkSomeFieldIsKnown[T any](data []byte) (err error) {
-	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(data, &fields) // what is no object has no fields
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		one, _ := json.Marshal(map[string]json.RawMessage{name: fields[name]})
-		strict := json.NewDecoder(bytes.NewReader(one))
-		strict.DisallowUnknownFields()
-		if err = strict.Decode(new(T)); err == nil {
-			break
-		}
-	}
-	return err
-}
-
-// checkJSONType refuses a type whose values JSON would lose.
-func checkJSONType(field string, t reflect.Type) error {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if p := reflect.PointerTo(t); p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
-		return nil
-	}
-	switch kind := t.Kind(); {
-	case kind == reflect.Struct && t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported):
-		return invalid(field, "of type %v has no exported field, so JSON would store nothing of it", t)
-	case kind == reflect.Chan, kind == reflect.Func, kind == reflect.Complex64, kind == reflect.Complex128, kind == reflect.Interface && t.NumMethod() > 0:
-		return invalid(field, "of type %v cannot be read from JSON; use a struct with exported fields", t)
-	}
-	return nil
 }
 
 // Func and Define register a handler and add a job to one list. That list is declared when Run starts, after

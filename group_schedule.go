@@ -14,6 +14,7 @@ import (
 	"github.com/chronos-go/chronos/internal/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/internal/typedjson"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -185,7 +186,7 @@ func (j *TypedJob[T]) typed(stored GroupSchedule[[]byte], err error) (GroupSched
 	if len(stored.Payload) == 0 {
 		stored.Payload = j.defined.job.Payload
 	}
-	if out.Payload, err = decodePayload[T](stored.Payload); err != nil {
+	if out.Payload, err = typedjson.Decode[T](stored.Payload); err != nil {
 		return out, invalid("payload", "%v", err)
 	}
 	return out, nil

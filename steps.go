@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/typedjson"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -76,8 +77,8 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 	if fn == nil {
 		return none, stepMistake(name, "has no function")
 	}
-	if err := checkJSONType(stepField(name), reflect.TypeFor[T]()); err != nil {
-		return none, Permanent(err)
+	if err := typedjson.CheckType(reflect.TypeFor[T]()); err != nil {
+		return none, stepMistake(name, "%v", err)
 	}
 	saved, err := c.beginStep(ctx, name)
 	switch {
@@ -92,7 +93,7 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 	case saved.Until != 0:
 		return none, ofOtherRelease(invalid(stepField(name), "was a Sleep in an earlier attempt; give the step another name"))
 	}
-	result, err := decodePayload[T](saved.Result)
+	result, err := typedjson.Decode[T](saved.Result)
 	if err != nil {
 		return none, ofOtherRelease(invalid(stepField(name), "has a stored result that %v; keep the type readable, or rename the step to run it again", err))
 	}
@@ -134,7 +135,7 @@ func saveResult[T any](c *handlerCall, name string, result T) (T, error) {
 	if err != nil {
 		return none, stepMistake(name, "has run, but its result cannot be stored as JSON: %v", err)
 	}
-	if result, err = decodePayload[T](data); err != nil {
+	if result, err = typedjson.Decode[T](data); err != nil {
 		return none, stepMistake(name, "has run, but the JSON of its result %v", err)
 	}
 	if err := c.saveStep(&store.Step{Name: name, At: c.node.commits.Now().UnixNano(), Result: data}); err != nil {
