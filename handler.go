@@ -18,6 +18,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/steps"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -57,6 +58,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	}
 	node := &handlerNode{
 		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, commits: s.commits, parents: s.Parents,
+		steps: s.stepsNode(),
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
@@ -136,6 +138,7 @@ type handlerNode struct {
 	agent     *agent.Agent
 	commits   *commit.Log
 	parents   func(ctx context.Context, id string) iter.Seq2[Parent, error]
+	steps     steps.Node
 }
 
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
@@ -144,11 +147,11 @@ type handlerCall struct {
 	attempt        *dispatch.Attempt
 	ctx            context.Context       // of the attempt
 	lastCheckpoint *store.Checkpoint     // of an earlier attempt, nil if there is none
-	checkpoints    atomic.Uint64         // how many this attempt has made
+	checkpoints    atomic.Uint64         // how many the handler has made with Checkpoint
 	readErr        atomic.Pointer[error] // set by fail
 	logged         atomic.Bool
 	detached       atomic.Bool // calls with its context do not need the record of its execution
-	steps          stepState
+	steps          steps.Runner
 	shared         agent.SharedPayload
 }
 
@@ -165,12 +168,14 @@ func (c *handlerCall) run(h Handler) error {
 	if x.Payload, err = c.payload(); err != nil {
 		return fmt.Errorf("taking the edited payload: %w", err)
 	}
-	err = h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
-	c.endWith(err)
+	ctx := context.WithValue(c.ctx, handlerCallKey{}, c)
+	c.prepareSteps(ctx)
+	err = h(ctx, x)
+	c.steps.EndWith(err)
 	if readErr := c.readErr.Load(); readErr != nil {
-		return errors.Join(*readErr, err) // before afterSteps, whose request for a sleep would hide it
+		return errors.Join(*readErr, err) // before steps.Result, whose request for a sleep would hide it
 	}
-	if err = c.afterSteps(err); err != nil && c.mayDecline(err) {
+	if err = c.steps.Result(err); err != nil && c.mayDecline(err) {
 		agent.NoteUndecodable(c.attempt)
 	}
 	return err
@@ -279,10 +284,11 @@ func Checkpoint(ctx context.Context, data []byte) error {
 	if len(data) > maxCheckpoint {
 		return invalid("data", "has %d bytes; at most %d are allowed", len(data), maxCheckpoint)
 	}
-	if err := c.steps.reserveForCheckpoint(c.lastCheckpoint); err != nil {
+	if err := c.steps.ReserveForCheckpoint(); err != nil {
 		return err
 	}
-	return c.checkpoint(ctx, c.nextCheckpoint(store.FormatOpaque, data))
+	number := c.checkpoints.Add(1)
+	return c.checkpoint(ctx, c.newCheckpoint(number, store.FormatOpaque, data))
 }
 
 // LastCheckpoint returns the checkpoint from which this attempt should continue, and false if there
@@ -296,11 +302,11 @@ func LastCheckpoint(ctx context.Context) (Saved, bool) {
 	return Saved{Data: bytes.Clone(c.lastCheckpoint.Data), At: timeFrom(c.lastCheckpoint.At), Version: c.lastCheckpoint.Version, Attempt: int(c.lastCheckpoint.Attempt)}, true
 }
 
-// nextCheckpoint returns the command that saves data. Checkpoints are numbered, so that one that is delayed in the
-// network cannot replace a newer one.
-func (c *handlerCall) nextCheckpoint(format uint32, data []byte) *raftfsm.Checkpoint {
+// newCheckpoint returns the command that saves data. Checkpoints are numbered, so that one that is delayed in the
+// network cannot replace a newer one. Steps have their own count, because an attempt never has both kinds.
+func (c *handlerCall) newCheckpoint(number uint64, format uint32, data []byte) *raftfsm.Checkpoint {
 	job, exec, _ := store.SplitID(c.attempt.ID)
-	return &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: c.checkpoints.Add(1), Format: format, Data: data}
+	return &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: number, Format: format, Data: data}
 }
 
 // checkpoint commits a checkpoint, and retries while there is no leader. For steps, it also retries while the

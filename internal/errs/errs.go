@@ -29,6 +29,7 @@ var (
 	ErrLocked          = errors.New("chronos: directory in use")
 	ErrCorrupt         = errors.New("chronos: data is damaged")
 	ErrStopped         = errors.New("chronos: stopped")
+	ErrSleeping        = errors.New("chronos: the execution sleeps")
 	ErrDiverged        = fmt.Errorf("%w: this node's state is not that of the others", ErrStopped)
 )
 

@@ -124,7 +124,12 @@ func tree(err error) []error {
 
 func fingerprint(err error) uint64 {
 	h := fnv.New64a()
-	_, _ = fmt.Fprintf(h, "%T %v", err, err)
+	if t := reflect.TypeOf(err); t != nil && t.Kind() == reflect.Pointer && t.Elem().PkgPath() == stepsPackage {
+		// All releases must compute the same fingerprints, and these types count as those of package chronos.
+		_, _ = fmt.Fprintf(h, "*chronos.%s %v", t.Elem().Name(), err)
+	} else {
+		_, _ = fmt.Fprintf(h, "%T %v", err, err)
+	}
 	return h.Sum64()
 }
 

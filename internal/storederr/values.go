@@ -15,9 +15,12 @@ import (
 const maxField = 1 << 10
 
 // wrappingPackages have unexported errors for which no handler can ask. Those of Chronos also steer the attempt.
-var wrappingPackages = []string{"errors", "fmt", module, module + "/dispatch", module + "/internal/errs"}
+var wrappingPackages = []string{"errors", "fmt", module, module + "/dispatch", module + "/internal/errs", stepsPackage}
 
-const module = "github.com/chronos-go/chronos"
+const (
+	module       = "github.com/chronos-go/chronos"
+	stepsPackage = module + "/internal/steps"
+)
 
 // encode returns the stored form of one error, nil if it has none. It has the hidden fields that are numbers or booleans,
 // and those whose text mayStore accepts.

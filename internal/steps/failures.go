@@ -1,4 +1,4 @@
-package chronos
+package steps
 
 import (
 	"context"
@@ -6,23 +6,24 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/store"
 )
 
 // The Permanent error of a step is saved before the handler sees it, so that later attempts take the same path.
-// It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (endWith).
+// It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (EndWith).
 // A redrive forgets the unhandled errors, and keeps the others unless it has RedriveOptions.FailedSteps.
 
 // stepError is the Permanent error of a step, as the handler gets it.
 type stepError struct {
 	text     string
 	original error       // nil if the step has failed in an earlier attempt
-	mu       *sync.Mutex // of the stepState; it guards step
+	mu       *sync.Mutex // of the Runner; it guards step
 	step     *store.Step
 
-	call       int  // its index in stepState.inVain
+	call       int  // its index in Runner.inVain
 	wasHandled bool // already when the handler got it
 }
 
@@ -64,123 +65,113 @@ func (e *stepError) As(target any) bool {
 
 // isStepResult reports whether the error of a step is stored. It is not if the end of the attempt has caused it, or
 // the cancellation of the step's ctx, or if a node with another release may avoid it.
-func (c *handlerCall) isStepResult(ctx context.Context, err error) bool {
+func (r *Runner) isStepResult(ctx context.Context, err error) bool {
 	var permanent interface{ ForbidsRetry() }
 	if !errors.As(err, &permanent) {
 		return false
 	}
-	interrupted := c.ctx.Err() != nil && (errors.Is(err, c.ctx.Err()) || errors.Is(err, context.Cause(c.ctx)))
+	attemptCtx := r.Attempt.Context
+	interrupted := attemptCtx.Err() != nil && (errors.Is(err, attemptCtx.Err()) || errors.Is(err, context.Cause(attemptCtx)))
 	canceled := ctx.Err() != nil && errors.Is(err, context.Canceled)
-	return !interrupted && !canceled && !c.mayDecline(err)
+	return !interrupted && !canceled && !r.Node.MayDecline(attemptCtx, err)
 }
 
 // failStep saves the Permanent error of a step, and returns it for the handler. If it cannot be saved, the attempt
 // runs no further step, because a later attempt might take another path.
-func (c *handlerCall) failStep(name string, cause error) error {
+func (r *Runner) failStep(name string, cause error) error {
 	rec := storederr.Record(cause)
-	rec.Attempt = int32(c.attempt.Number)
-	rec.Calls, rec.Handled = c.steps.failuresOf(name)
+	rec.Attempt = r.Attempt.Number
+	rec.Calls, rec.Handled = r.failuresOf(name)
 	rec.Calls++
-	step := store.FailedStep(name, c.node.commits.Now().UnixNano(), rec)
-	if err := c.saveStep(step); err != nil {
-		return errors.Join(cause, c.steps.stopWith(err))
+	step := store.FailedStep(name, r.now(), rec)
+	if err := r.saveStep(step); err != nil {
+		return errors.Join(cause, r.stopWith(err))
 	}
-	return c.steps.errorOf(step, cause)
+	return r.errorOf(step, cause)
 }
 
 // failuresOf returns how many calls of a step have a stored error, and whether that is handled.
-func (s *stepState) failuresOf(name string) (calls int32, handled bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rec := s.byName[name].saved.GetError()
+func (r *Runner) failuresOf(name string) (calls int32, handled bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	rec := r.byName[name].saved.GetError()
 	return rec.GetCalls(), rec.GetHandled()
 }
 
 // errorOf returns the error for one call of a failed step, and notes that the handler has got it. original is nil
 // if the step has failed in an earlier attempt.
-func (s *stepState) errorOf(step *store.Step, original error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := &stepError{text: step.Error.Text, original: original, mu: &s.mu, step: step}
+func (r *Runner) errorOf(step *store.Step, original error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	err := &stepError{text: step.Error.Text, original: original, mu: &r.mu, step: step}
 	if original != nil {
 		err.text = original.Error()
 	}
-	call := s.byName[step.Name]
+	call := r.byName[step.Name]
 	call.failures++
 	err.call = call.index
 	err.wasHandled = step.Error.Handled
-	s.inVain[call.index] = !storederr.Is(step.Error, ErrInvalid) // a step whose result cannot be stored has done its work
-	s.failed = append(s.failed, err)
-	return Permanent(err)
+	r.inVain[call.index] = !storederr.Is(step.Error, errs.ErrInvalid) // a step whose result cannot be stored has done its work
+	r.failed = append(r.failed, err)
+	return dispatch.Permanent(err)
 }
 
 // noteIfKept lets a failure of the attempt name a step whose error is from before the redrive.
-func (c *handlerCall) noteIfKept(step *store.Step) {
-	s := &c.steps
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if agent.LastRedrive(c.attempt).CameAfter(step) && !slices.Contains(s.kept, step.Name) {
-		s.kept = append(s.kept, step.Name)
-		agent.NoteKeptSteps(c.attempt, s.kept)
+func (r *Runner) noteIfKept(step *store.Step) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.Attempt.Redrive.CameAfter(step) && !slices.Contains(r.kept, step.Name) {
+		r.kept = append(r.kept, step.Name)
+		r.Node.NoteKept(r.Attempt.Context, r.kept)
 	}
 }
 
 // goOnWith saves that the handler begins a step or sleep in spite of the errors of other steps.
-func (c *handlerCall) goOnWith(name string) error {
-	return c.setHandled(true, func(e *stepError) bool { return e.step.Name != name })
+func (r *Runner) goOnWith(name string) error {
+	return r.setHandled(true, func(e *stepError) bool { return e.step.Name != name })
 }
 
-// endWith saves which errors of steps have ended the attempt: those that the handler has returned, or, if it has returned
+// EndWith saves which errors of steps have ended the attempt: those that the handler has returned, or, if it has returned
 // another error, those that it has not made up for. If saving fails, the first redrive ends in the same way, and saves it.
-func (c *handlerCall) endWith(err error) {
+func (r *Runner) EndWith(err error) {
 	if err == nil {
 		return
 	}
-	isCause := c.steps.hadNoFallback
+	isCause := r.hadNoFallback
 	if errors.As(err, new(*stepError)) {
 		isCause = func(e *stepError) bool { return errors.Is(err, e) }
 	}
-	_ = c.setHandled(false, isCause)
+	_ = r.setHandled(false, isCause)
 }
 
 // hadNoFallback reports whether a step and all that were begun after it have failed for good. Any other step may have done
 // the work in its place, also in an earlier attempt that got further.
-func (s *stepState) hadNoFallback(e *stepError) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !e.wasHandled && !slices.Contains(s.inVain[e.call:], false)
+func (r *Runner) hadNoFallback(e *stepError) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !e.wasHandled && !slices.Contains(r.inVain[e.call:], false)
 }
 
 // setHandled marks some of the errors that the handler has got, and saves the steps if that changes them.
-func (c *handlerCall) setHandled(handled bool, applies func(*stepError) bool) error {
-	s := &c.steps
-	s.mu.Lock()
+func (r *Runner) setHandled(handled bool, applies func(*stepError) bool) error {
+	r.mu.Lock()
 	var changing []*stepError
-	for _, e := range s.failed {
+	for _, e := range r.failed {
 		if e.step.Error.Handled != handled {
 			changing = append(changing, e)
 		}
 	}
-	s.mu.Unlock()
+	r.mu.Unlock()
 	// applies may take the lock.
 	changing = slices.DeleteFunc(changing, func(e *stepError) bool { return !applies(e) })
 	if len(changing) == 0 {
 		return nil
 	}
-	return c.saveSteps(func() error {
+	return r.saveSteps(func() error {
 		for _, e := range changing {
 			e.step.Error.Handled = handled
-			e.step.Error.Attempt = int32(c.attempt.Number)
+			e.step.Error.Attempt = r.Attempt.Number
 		}
 		return nil
 	})
-}
-
-// shortenErrors makes room for further steps. The caller holds s.mu.
-func (s *stepState) shortenErrors() {
-	for _, step := range s.saved.List {
-		if step.Error != nil {
-			storederr.Shorten(step.Error)
-		}
-	}
 }

@@ -1,0 +1,80 @@
+// Package steps owns the steps and sleeps of one attempt: their names, results and stored errors, and what they make of the
+// attempt's end. It must not know jobs, other executions, or how a checkpoint reaches the log, and it asks the scheduler
+// only for what Node and Attempt list. The comments of chronos.Step and chronos.Sleep have the rules that users see.
+//
+// Each load and save goes through save.go, which keeps all steps together in one checkpoint.
+//
+// A step can fail with an error of this package, so the names of its error types are stored (package storederr). Do not
+// rename them.
+package steps
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Node is all that a Runner may ask of its node. Many attempts share one Node, so that an attempt allocates nothing for
+// it. Each ctx is Attempt.Context, which tells the node which attempt asks.
+type Node struct {
+	// Now returns the time on the scheduler's clock.
+	Now func() time.Time
+	// RaiseLevel makes sure of a feature level, and gives up soon.
+	RaiseLevel func(ctx context.Context, need commit.Need) error
+	// Save returns when data is on disk as the execution's checkpoint, unless one with a higher number is there.
+	Save func(ctx context.Context, number uint64, data []byte) error
+	// SleepUntil returns the error with which the attempt lets its execution sleep.
+	SleepUntil func(ctx context.Context, until int64) error
+	// NoteKept notes the steps that have given the handler their errors from before the redrive.
+	NoteKept func(ctx context.Context, names []string)
+
+	// Invalid makes a *chronos.FieldError.
+	Invalid func(field, format string, args ...any) error
+	// CheckText returns such an error for a text that is too long, or not fit to be shown.
+	CheckText func(field, text string, limit int) error
+	// Undecodable marks an error about stored data that this node cannot read.
+	Undecodable func(error) error
+	// MayDecline reports whether an error has that mark, and the attempt may go to another node for it.
+	MayDecline func(ctx context.Context, err error) bool
+}
+
+// Attempt is all that a Runner knows of its attempt.
+type Attempt struct {
+	Context    context.Context // as the handler gets it
+	Number     int32
+	Checkpoint *store.Checkpoint // of an earlier attempt, nil if there is none
+	Redrive    store.LastRedrive
+	WokenFrom  int64 // the end of the sleep from which the attempt continues, 0 if there is none
+}
+
+// Runner runs the steps and sleeps of one attempt. Set Node and Attempt before the handler begins. When it has returned,
+// call EndWith, and then Result. The handler may use the Runner from several goroutines.
+type Runner struct {
+	Node    *Node
+	Attempt Attempt
+
+	mu           sync.Mutex
+	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
+	saves        uint64               // how many checkpoints the Runner has made
+	byName       map[string]*stepCall // the saved steps, and those that run
+	failed       []*stepError         // the stored errors that the handler has got
+	kept         []string             // the names of those that are from before the last redrive
+	inVain       []bool               // for each step and sleep that the attempt has begun, whether it has failed for good
+	checkpointed bool                 // the attempt has called Checkpoint
+	stop         error                // why the attempt runs no further step, and does not succeed
+}
+
+// now returns the time as a step stores it.
+func (r *Runner) now() int64 { return r.Node.Now().UnixNano() }
+
+// stopWith keeps the attempt from running further steps, unless err is nil. It returns the first such error.
+func (r *Runner) stopWith(err error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stop = cmp.Or(r.stop, err)
+	return r.stop
+}

@@ -1,0 +1,108 @@
+package steps
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// maxSleep keeps the end of a sleep from overflowing.
+	maxSleep = 100 * 365 * 24 * time.Hour
+	// levelPause is how long an execution with steps is postponed while a member is too old for them.
+	levelPause = 15 * time.Second
+)
+
+// Sleep does the work of chronos.Sleep. After its error, the attempt runs no further step.
+func (r *Runner) Sleep(ctx context.Context, name string, d time.Duration) error {
+	if err := r.sleep(ctx, name, d); err != nil {
+		return r.stopWith(err)
+	}
+	return nil
+}
+
+// sleep returns nil if a sleep is over, and else why the attempt ends.
+func (r *Runner) sleep(ctx context.Context, name string, d time.Duration) error {
+	step, err := r.begin(ctx, name)
+	if err != nil {
+		return err
+	}
+	now := r.now()
+	switch {
+	case step == nil && d > maxSleep:
+		return r.mistake(name, "sleeps for %v; at most %v are allowed", d, maxSleep)
+	case step == nil:
+		step = &store.Step{Name: name, At: now, Until: now + int64(max(d, 0)), Over: d <= 0}
+		if err := r.saveStep(step); err != nil {
+			return err
+		}
+	case step.Until == 0:
+		return r.ofOtherRelease(r.Node.Invalid(stepField(name), "was a Step in an earlier attempt; give the sleep another name"))
+	}
+	// If the scheduler has woken the execution, this node's clock has no say: it may be behind, or have been set back.
+	if r.passSleep(step, now) {
+		return nil
+	}
+	return &suspension{sleep: step, text: fmt.Sprintf("%v in %q until %s; the handler must return this error, and wrap it only with %%w",
+		errs.ErrSleeping, name, time.Unix(0, step.Until).UTC().Format(time.RFC3339))}
+}
+
+// passSleep reports whether a sleep is over, because its time has come or the scheduler has woken the execution
+// from it. The next save stores the answer, so that later attempts do not depend on their clocks.
+func (r *Runner) passSleep(sleep *store.Step, now int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sleep.Over = sleep.Over || sleep.Until <= now || sleep.Until == r.Attempt.WokenFrom
+	return sleep.Over
+}
+
+// suspension is the error with which a handler leaves, to be called again later. Result turns it into a
+// RetryAfter only when the handler has returned, because a RetryAfter would hide the failures that it is joined
+// with.
+type suspension struct {
+	text  string
+	sleep *store.Step // nil if the steps wait for the feature level
+}
+
+func (e *suspension) Error() string { return e.text }
+func (e *suspension) Unwrap() error { return errs.ErrSleeping }
+
+// Result returns the result of an attempt whose handler has returned err.
+func (r *Runner) Result(err error) error {
+	stop := r.stopWith(nil)
+	if stop == nil { // saves the allocation for errors.As
+		return err
+	}
+	var later *suspension
+	switch {
+	case !errors.As(stop, &later):
+		return cmp.Or(err, stop)
+	case err != nil && !onlyWraps(err, later):
+		return err
+	case later.sleep == nil:
+		return errs.Also(later, dispatch.RetryAfter(levelPause, nil))
+	}
+	// The text is recorded only if a timeout or a cancellation overrules the sleep.
+	return errs.Also(fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), r.Node.SleepUntil(r.Attempt.Context, later.sleep.Until))
+}
+
+// onlyWraps reports whether an error has no other cause than a suspension.
+func onlyWraps(err error, cause *suspension) bool {
+	switch err := err.(type) { //nolint:errorlint // it walks over the tree itself
+	case *suspension:
+		return err == cause
+	case interface{ Unwrap() error }:
+		return onlyWraps(err.Unwrap(), cause)
+	case interface{ Unwrap() []error }:
+		all := err.Unwrap()
+		return len(all) > 0 && !slices.ContainsFunc(all, func(one error) bool { return !onlyWraps(one, cause) })
+	}
+	return false
+}
