@@ -297,3 +297,11 @@ func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, re
 func cancelRequested(x *store.Execution) bool {
 	return x.Cancel || (x.CancelIfUnstarted && !wasAttempted(x))
 }
+
+// actorForExecution returns the actor that a cancel or a redrive leaves in an execution.
+func (e *entry) actorForExecution() string {
+	if !e.follows(executionsNameActors) {
+		return ""
+	}
+	return e.cmd.Actor
+}

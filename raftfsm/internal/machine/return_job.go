@@ -2,6 +2,7 @@ package machine
 
 import (
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/notable"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -67,7 +68,7 @@ func (e *entry) endSelfPause(job *jobState) error {
 	if err := e.clearPause(job); err != nil {
 		return err
 	}
-	return e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Actor: chronosActor, Note: "it has returned to the program"})
+	return e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Actor: notable.ChronosActor, Note: "it has returned to the program"})
 }
 
 func (e *entry) undoRemoval(job *jobState) error {

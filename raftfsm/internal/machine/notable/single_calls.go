@@ -1,0 +1,35 @@
+package notable
+
+import (
+	"github.com/chronos-go/chronos/store"
+)
+
+// A series of calls ends after seriesGap without a call, and at the latest after seriesLength.
+const (
+	seriesGap    = minute
+	seriesLength = 60 * minute
+
+	minute = int64(60_000_000_000) // in nanoseconds; this package must not import time
+)
+
+// countInSeries counts one call in a recent series with the kind, actor, note and group of like. If there is no such
+// series, like becomes its record.
+func (w Writer) countInSeries(like *store.Notable, job string) error {
+	if !w.CountsSingleCalls {
+		return nil
+	}
+	n, err := w.findJoinable(like.Kind, func(n *store.Notable) bool {
+		isRecent := n.At-seriesGap <= w.Now && w.Now <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
+		return isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group
+	})
+	if err != nil {
+		return err
+	}
+	if n == nil {
+		n = like
+		if err := w.makeRoomFor(n, true); err != nil {
+			return err
+		}
+	}
+	return w.addTo(n, job, 1)
+}
