@@ -71,6 +71,7 @@ const (
 	indexReadMax   = 2_000 // records that it reads
 	indexReadSize  = 4 << 20
 	queryIndexStep = 1_000   // records that it adds to the query index; each may change another page
+	kindStepSize   = 1 << 20 // bytes of jobs, and of executions, that it gives their kinds
 	pruneReadMax   = 8 << 20 // bytes of events that it reads to remove them
 
 	attachmentsMax      = 32 // that a Prune removes; each can have 256 KiB

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -208,9 +209,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	// A redrive asks all nodes again.
 	x.DeclinedBy = nil
 	x.DeclinedUntil = never
-	x.Kind = noKind
+	x.Kind = tally.NoKind
 	e.settleObligation(x)
-	e.countEnds(job, status, 1)
+	e.observed.CountEnds(job.kind(), status, 1)
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err
 	}
@@ -236,7 +237,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	if err := e.scheduleAfterDelay(job, x); err != nil {
 		return err
 	}
-	if err := e.indexFailure(job.id, exec, x); err != nil {
+	if err := tally.IndexFailure(e.tx.Tx, job.id, exec, x); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)

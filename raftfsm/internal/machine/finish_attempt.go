@@ -48,7 +48,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			return nil, err
 		}
 		clearSuspicion(x) // its node has survived it
-		e.countAttempt(job, c.Started-x.ReadyAt, c.Ended-c.Started)
+		e.observed.CountAttempt(job.kind(), c.Started-x.ReadyAt, c.Ended-c.Started)
 		if c.ShortHistory && len(x.History) > 1 {
 			x.Elided += int32(len(x.History) - 1)
 			x.History = x.History[:1:1]
@@ -180,7 +180,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 		x.FirstStart = 0
 	}
 	if !c.Snooze {
-		e.countRetry(job)
+		e.observed.CountRetry(job.kind())
 	}
 	e.reportRetry(job, c.Execution, x)
 	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)

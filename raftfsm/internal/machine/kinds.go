@@ -1,218 +1,99 @@
 package machine
 
 import (
-	"cmp"
-	"slices"
-	"strings"
-
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
-// A job has a kind of work: its handler, or its webhook's host. The job's record has the number of that kind, and an
-// execution copies the number whenever it enters a state. From these numbers the store derives the counts of each
-// kind, and activity.go records what each kind has done. The table of kinds has a maximum size, which also bounds
-// these records.
-
-const (
-	// hostKind begins the names of the kinds of webhooks. Hosts have a limit of their own in the table, so that the
-	// hosts of ten thousand customers leave room for a new handler.
-	hostKind = "webhook:"
-	// handlerKind goes before the name of a handler that looks like another kind.
-	handlerKind = "handler:"
-
-	handlerKindsMax, hostKindsMax = 200, 100
-
-	kindNameMax = 256 // as long as Query.Kind may be
-	noKind      = 0
-
-	hour = 60 * minute
-	// kindKept is how long a kind stays in the table after a job last got it. It must exceed an hour, the precision
-	// of Kind.LastPut, or a kind could be removed before the store has counted its newest job.
-	kindKept = 24 * hour
-)
+// Package tally keeps the table of kinds, and what each kind has done. This file decides when it does so, and copies
+// the kinds into jobs and executions.
 
 // KindOf returns the name of the kind of a job that is not deleted, "" if it has none yet.
-func KindOf(job *store.Job) string {
-	switch job.Kind {
-	case noKind:
-		return ""
-	case store.OtherKind:
-		return store.OtherKindName
-	}
-	return kindName(job.Definition)
-}
+func KindOf(job *store.Job) string { return tally.KindOf(job) }
 
-// kindName returns the name of the kind that a definition calls for. A secret URL gives no host.
-func kindName(def *store.Definition) string {
-	if def.GetWebhook() == nil {
-		return kindOfHandler(def.GetHandler())
-	}
-	return clip(hostKind+hostOf(def.Webhook.Url), kindNameMax)
-}
-
-// kindOfHandler returns the name of a handler's kind: the handler's name, with a prefix if another kind could have
-// that name.
-func kindOfHandler(handler string) string {
-	bare := handler
-	for strings.HasPrefix(bare, handlerKind) {
-		bare = bare[len(handlerKind):]
-	}
-	if isHostKind(bare) || bare == store.OtherKindName {
-		handler = handlerKind + handler
-	}
-	return clip(cmp.Or(handler, store.OtherKindName), kindNameMax)
-}
-
-// hostOf returns the host and port of a valid URL, in lower case. Unlike net/url and strings.ToLower, it gives the
-// same result with every release of Go.
-func hostOf(url string) string {
-	_, host, _ := strings.Cut(url, "://")
-	if end := strings.IndexAny(host, "/?#"); end >= 0 {
-		host = host[:end]
-	}
-	lower := []byte(host[strings.LastIndexByte(host, '@')+1:])
-	for i, c := range lower {
-		if 'A' <= c && c <= 'Z' {
-			lower[i] = c - 'A' + 'a'
-		}
-	}
-	return string(lower)
-}
-
-func isHostKind(name string) bool { return strings.HasPrefix(name, hostKind) }
-
-// kind returns the number of the job's kind, noKind if it has none yet.
+// kind returns the number of the job's kind, tally.NoKind if it has none yet.
 func (job *jobState) kind() uint32 { return job.record.GetKind() }
+
+// kindTable returns the table of kinds for the present command.
+func (e *entry) kindTable() tally.KindTable {
+	return tally.KindTable{Tx: e.tx.Tx, Cache: &e.kindCache, Now: e.now}
+}
 
 // setKind gives a job the kind of its definition, before its record is written. A deleted job keeps its kind.
 func (e *entry) setKind(job *jobState) (err error) {
 	if job.exists() && e.follows(jobsHaveKinds) {
-		job.record.Kind, err = e.kindNamed(kindName(job.definition()))
+		job.record.Kind, err = e.kindTable().NumberFor(job.definition())
 	}
 	return err
 }
 
-// kindNamed returns the number of a kind, and adds a new kind to the table. It returns store.OtherKind if the table
-// is full.
-func (e *entry) kindNamed(name string) (uint32, error) {
-	if number, known := e.kindNumbers[name]; known {
-		return number, nil
-	}
-	table, err := e.kindTable()
-	if err != nil {
-		return noKind, err
-	}
-	kind, err := e.findOrAddKind(table, name)
-	if kind == nil {
-		return store.OtherKind, err
-	}
-	if e.kindNumbers == nil {
-		e.kindNumbers = map[string]uint32{}
-	}
-	e.kindNumbers[name] = kind.Number
-	notedWithinHour := kind.LastPut != never && kind.LastPut <= e.now && e.now < kind.LastPut+hour
-	if notedWithinHour {
-		return kind.Number, nil
-	}
-	kind.LastPut = e.now
-	return kind.Number, e.tx.PutKinds(table)
-}
+// saveActivity writes what the executions of each kind have done. Call it after the query index is updated.
+func (e *entry) saveActivity() error {
+	changes := e.tx.TakeBacklogChanges()
+	e.m.observed = e.observed // the next entry reuses the memory
 
-// kindTable reads the table of kinds, an empty one if there is none.
-func (e *entry) kindTable() (*store.Kinds, error) {
-	table, err := e.tx.Kinds()
-	if table == nil {
-		table = &store.Kinds{}
-	}
-	return table, err
-}
-
-// findOrAddKind returns the kind with a name, and adds it to the table if it is new. It returns nil if the table is
-// full.
-func (e *entry) findOrAddKind(table *store.Kinds, name string) (*store.Kind, error) {
-	if name == store.OtherKindName {
-		return nil, nil
-	}
-	var alike []*store.Kind // the hosts if name is a host, and otherwise the handlers
-	for _, kind := range table.List {
-		if kind.Name == name {
-			return kind, nil
-		}
-		if kind.Name != "" && isHostKind(kind.Name) == isHostKind(name) {
-			alike = append(alike, kind)
-		}
-	}
-	isFull := len(alike) >= handlerKindsMax || (isHostKind(name) && len(alike) >= hostKindsMax)
-	if isFull {
-		if freed, err := e.forgetIdleKind(alike); !freed {
-			return nil, err
-		}
-	}
-	place := slices.IndexFunc(table.List, func(k *store.Kind) bool { return k.Name == "" })
-	if place < 0 {
-		table.List = append(table.List, &store.Kind{Name: name, Number: uint32(len(table.List) + 1)})
-		return table.List[len(table.List)-1], nil
-	}
-	table.List[place] = &store.Kind{Name: name, Number: table.List[place].Number + store.KindPlaces}
-	return table.List[place], nil
-}
-
-// forgetIdleKind frees a place in the table, and reports whether it could. It takes the first of kinds that has
-// neither jobs nor executions, and that no job has got for kindKept.
-func (e *entry) forgetIdleKind(kinds []*store.Kind) (freed bool, _ error) {
-	for _, kind := range kinds {
-		if e.now-kind.LastPut < kindKept {
-			continue
-		}
-		counts, err := e.tx.KindCounts(kind.Number)
-		if err != nil {
-			return false, err
-		}
-		if counts == (store.KindCounts{}) {
-			kind.Name = ""
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// forgetErasedHosts forgets the hosts that no record refers to, if the entry erases a job. Such a host may have been
-// the erased customer's. Call it after the query index is updated.
-func (e *entry) forgetErasedHosts() error {
-	if !e.erasesJob {
+	if e.m.loading != nil { // an aborted restore removes executions, which is no activity
 		return nil
 	}
-	table, err := e.tx.Kinds()
-	if table == nil {
+	return e.observed.Save(e.tx.Tx, e.now, changes)
+}
+
+// giveKinds gives the next records from below feature level 6 their kinds, at most limit jobs and limit executions. It
+// returns false if there was nothing to do.
+func (e *entry) giveKinds(limit int) (gave bool, _ error) {
+	if !e.follows(jobsHaveKinds) {
+		return false, nil
+	}
+	progress, err := e.kindTable().BeginStep(tally.Limit{Records: limit, Bytes: kindStepSize})
+	if progress == nil {
+		return false, err
+	}
+	if progress.JobsDone {
+		if err := e.giveKindsToExecutions(progress, limit); err != nil {
+			return false, err
+		}
+	}
+	return true, e.kindTable().EndStep(progress)
+}
+
+// giveKindsToExecutions copies the kinds of their jobs into the next unfinished executions. Package tally cannot do
+// that: it writes no execution, and the jobs that are loaded here count toward the limit of a commit.
+func (e *entry) giveKindsToExecutions(progress *store.Kinds, limit int) error {
+	// Earlier commands of this entry may have added executions. No undo is possible after this update, so
+	// unlessTooBig drops the error that would cause one.
+	if err := e.tx.UpdateQueryIndex(); err != nil {
 		return err
 	}
-	for _, kind := range table.List {
-		if !isHostKind(kind.Name) {
-			continue
+	found, err := e.tx.UnfinishedFrom(progress.NextExecution, limit+1)
+	if err != nil {
+		return err
+	}
+	size := 0
+	for i, one := range found {
+		if i == limit || size >= kindStepSize {
+			progress.NextExecution = one.Place
+			return nil
 		}
-		inUse, err := e.isKindInUse(kind.Number)
+		job, x, err := e.loadExecution(one.Job, one.Exec)
+		if x != nil && x.Kind == tally.NoKind {
+			x.Kind, size = job.kind(), size+x.SizeVT()
+			err = unlessTooBig(e.tx.PutExecution(one.Job, one.Exec, x))
+		}
 		if err != nil {
 			return err
 		}
-		if !inUse {
-			kind.Name = ""
-		}
 	}
-	return e.tx.PutKinds(table)
+	progress.NextExecution = nil
+	progress.Complete = true
+	return nil
 }
 
-// isKindInUse reports whether a job or an execution has a kind.
-func (e *entry) isKindInUse(kind uint32) (inUse bool, _ error) {
-	counts, err := e.tx.KindCounts(kind)
-	if err != nil {
-		return false, err
+// unlessTooBig returns err, unless it says that a record has no room for its kind. Such a write has changed nothing.
+// No call accepts so large a record, but a log may have one, and it must not keep all other records from being
+// counted.
+func unlessTooBig(err error) error {
+	if recordTooBig(err) {
+		return nil
 	}
-	if counts != (store.KindCounts{}) {
-		return true, nil
-	}
-	err = e.tx.JobsOfKind(kind, "", func(string) bool {
-		inUse = true
-		return false
-	})
-	return inUse, err
+	return err
 }

@@ -2,14 +2,13 @@ package machine
 
 import (
 	"fmt"
-	"math"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -33,7 +32,7 @@ func auditKinds(r *store.Reader) error {
 		return err
 	}
 	return r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) {
-		if isUnfinished(x) != (x.Kind != noKind) {
+		if isUnfinished(x) != (x.Kind != tally.NoKind) {
 			rec, _ := r.Job(job)
 			return false, fmt.Errorf("execution %s:%s has a wrong kind: %v; its job is %v", job, exec, x, rec)
 		}
@@ -53,9 +52,9 @@ func (p *player) showKinds() {
 				break
 			}
 			fmt.Fprintf(&p.out, "  %s:", kind.Name)
-			for tally, n := range counts {
+			for i, n := range counts {
 				if n > 0 {
-					fmt.Fprintf(&p.out, " %s %d", tallies[tally], n)
+					fmt.Fprintf(&p.out, " %s %d", tallies[i], n)
 				}
 			}
 			fmt.Fprintln(&p.out)
@@ -158,18 +157,4 @@ func TestUndoTakesBackANewKind(t *testing.T) {
 	if err := s.audit(); err != nil || results[1].Code != command.Code_CODE_REJECTED || results[2].Code != command.Code_CODE_OK {
 		t.Errorf("after %v: %v", results, err)
 	}
-}
-
-func FuzzHostOf(f *testing.F) {
-	for _, seed := range []string{"https://Example.com", "http://ann:p@ss@example.com:8080/a@b?c", "http://[::1]:80#x@y", "https://example.com?to=a@b/c"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		got := hostOf(text)
-		u, err := url.Parse(text)
-		isPlain := !strings.ContainsFunc(text, func(c rune) bool { return c == '%' || c > math.MaxInt8 })
-		if err == nil && isPlain && u.Scheme != "" && u.Host != "" && got != strings.ToLower(u.Host) {
-			t.Errorf("hostOf(%q) = %q, want %q", text, got, u.Host)
-		}
-	})
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -55,7 +56,7 @@ func (e *entry) beginRestore() error {
 		return err
 	}
 	setValue(e, &e.m.incoming, incoming)
-	return e.restartIndexes()
+	return tally.RestartIndexes(e.tx.Tx)
 }
 
 // deriveIncoming computes what the machine will keep in memory about the records that a restore has loaded so

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -183,7 +184,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.unindexEndedTrigger(job, c.Execution, x); err != nil {
 		return err
 	}
-	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
+	if err := tally.UnindexFailure(e.tx.Tx, c.Job, c.Execution, x); err != nil {
 		return err
 	}
 	if err := e.countInBackfill(job, x, -1); err != nil { // its backfill has counted how it ended

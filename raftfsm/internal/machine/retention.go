@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -162,7 +163,7 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if err := e.unindexEndedTrigger(job, one.exec, one.x); err != nil {
 		return err
 	}
-	if err := e.unindexFailure(job.id, one.exec, one.x); err != nil {
+	if err := tally.UnindexFailure(e.tx.Tx, job.id, one.exec, one.x); err != nil {
 		return err
 	}
 	if one.x.UnsuccessfulPosition != 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -33,7 +34,7 @@ func (e *entry) undo(to savepoint) {
 	// These caches are read again.
 	e.fronts = nil
 	e.attemptsOnNodes = nil
-	e.kindNumbers = nil
+	e.kindCache = tally.KindCache{}
 	if !e.follows(undoRechecksNoQueue) {
 		e.m.recheckAllQueues()
 	}
