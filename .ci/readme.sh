@@ -25,6 +25,11 @@ readme_module() {
 # starts PROGRAM runs a build of it until its job has greeted, and ends it.
 starts() {
 	rm -rf data
+	starts_again "$1"
+}
+
+# starts_again PROGRAM is starts with the data that is there.
+starts_again() {
 	: > output
 	"./$1" > output 2>&1 &
 	local pid=$! deadline=$((SECONDS + 120))
