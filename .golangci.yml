@@ -144,6 +144,28 @@ linters:
             - google.golang.org/protobuf
             - github.com/chronos-go/chronos/store
             - github.com/chronos-go/chronos/raftfsm/internal/command
+            - github.com/chronos-go/chronos/raftfsm/internal/machine/notable
+            - github.com/chronos-go/chronos/raftfsm/internal/machine/tally
+        notable:
+          list-mode: strict # it gets the command, and never calls the state machine back
+          files: ["**/machine/notable/**", "!$test"]
+          allow:
+            - cmp
+            - slices
+            - google.golang.org/protobuf/proto
+            - github.com/chronos-go/chronos/raftfsm/internal/command
+            - github.com/chronos-go/chronos/store$
+        tally:
+          list-mode: strict # it knows records, and no command
+          files: ["**/machine/tally/**", "!$test"]
+          allow:
+            - cmp
+            - errors
+            - maps
+            - slices
+            - strings
+            - google.golang.org/protobuf/proto
+            - github.com/chronos-go/chronos/store$
         votes:
           list-mode: strict # pure functions: no network and no Raft
           files: ["**/raftfsm/internal/votes/**", "!$test"]
@@ -217,6 +239,54 @@ linters:
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them
+        autobackup:
+          list-mode: strict # it knows no definitions, events or rollouts, and asks the scheduler through autobackup.Node
+          files: ["**/internal/autobackup/**", "!$test"]
+          allow:
+            - context
+            - errors
+            - fmt
+            - io$
+            - log/slog
+            - sync$
+            - time
+            - github.com/chronos-go/chronos/backup$
+            - github.com/chronos-go/chronos/internal/backups
+            - github.com/chronos-go/chronos/internal/errs
+            - github.com/chronos-go/chronos/internal/restore
+            - github.com/chronos-go/chronos/raftfsm$
+            - github.com/chronos-go/chronos/store$
+        steps:
+          list-mode: strict # it knows one attempt, and asks the scheduler through steps.Node
+          files: ["**/internal/steps/**", "!$test"]
+          allow:
+            - cmp
+            - context
+            - encoding/json
+            - errors
+            - fmt
+            - reflect
+            - slices
+            - sync$
+            - time
+            - google.golang.org/protobuf/proto
+            - github.com/chronos-go/chronos/dispatch$
+            - github.com/chronos-go/chronos/internal/commit
+            - github.com/chronos-go/chronos/internal/errs
+            - github.com/chronos-go/chronos/internal/storederr
+            - github.com/chronos-go/chronos/internal/typedjson
+            - github.com/chronos-go/chronos/raftfsm$
+            - github.com/chronos-go/chronos/store$
+        typedjson:
+          list-mode: strict # it knows types and JSON, and nothing of the scheduler
+          files: ["**/internal/typedjson/**", "!$test"]
+          allow:
+            - bytes
+            - encoding
+            - fmt
+            - maps
+            - reflect
+            - slices
         write-path:
           list-mode: lax
           files: ["**/internal/commit/**", "**/internal/errs/**", "**/internal/bridge/**", "!$test"]

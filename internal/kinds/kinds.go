@@ -1,5 +1,5 @@
 // Package kinds reads what the state says about the kinds of work: their names, their backlog, what they have done, and
-// the lines in which executions wait for each other. The state machine writes all of that (kinds.go and activity.go there).
+// the lines in which executions wait for each other. The state machine writes all of that (package tally there).
 package kinds
 
 import (

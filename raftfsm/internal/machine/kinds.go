@@ -8,9 +8,6 @@ import (
 // Package tally keeps the table of kinds, and what each kind has done. This file decides when it does so, and copies
 // the kinds into jobs and executions.
 
-// KindOf returns the name of the kind of a job that is not deleted, "" if it has none yet.
-func KindOf(job *store.Job) string { return tally.KindOf(job) }
-
 // kind returns the number of the job's kind, tally.NoKind if it has none yet.
 func (job *jobState) kind() uint32 { return job.record.GetKind() }
 

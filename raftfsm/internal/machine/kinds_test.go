@@ -23,7 +23,7 @@ func auditKinds(r *store.Reader) error {
 		if err != nil || job.Deleted || job.Kind == store.OtherKind {
 			return true, err
 		}
-		if !slices.ContainsFunc(table.List, func(k *store.Kind) bool { return k.Number == job.Kind && k.Name == KindOf(job) }) {
+		if !slices.ContainsFunc(table.List, func(k *store.Kind) bool { return k.Number == job.Kind && k.Name == tally.KindOf(job) }) {
 			err = fmt.Errorf("job %s has the kind %d, and the table is %v", id, job.Kind, table)
 		}
 		return true, err
