@@ -271,11 +271,9 @@ linters:
             - time
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/dispatch$
-            - github.com/chronos-go/chronos/internal/commit
             - github.com/chronos-go/chronos/internal/errs
             - github.com/chronos-go/chronos/internal/storederr
             - github.com/chronos-go/chronos/internal/typedjson
-            - github.com/chronos-go/chronos/raftfsm$
             - github.com/chronos-go/chronos/store$
         typedjson:
           list-mode: strict # it knows types and JSON, and nothing of the scheduler

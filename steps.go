@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/steps"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -136,8 +138,10 @@ func (s *Scheduler) Steps(ctx context.Context, executionID string) (out []SavedS
 func (s *Scheduler) stepsNode() steps.Node {
 	callOf := func(ctx context.Context) *handlerCall { return ctx.Value(handlerCallKey{}).(*handlerCall) }
 	return steps.Node{
-		Now:        s.now,
-		RaiseLevel: s.commits.RaiseLevelSoon,
+		Now: s.now,
+		RaiseLevel: func(ctx context.Context) error {
+			return s.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"})
+		},
 		Save: func(ctx context.Context, number uint64, data []byte) error {
 			c := callOf(ctx)
 			return c.checkpoint(c.ctx, c.newCheckpoint(number, store.FormatSteps, data))

@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -35,7 +33,7 @@ func (r *Runner) begin(ctx context.Context, name string) (*store.Step, error) {
 		return nil, r.mistake(name, "is inside step %q; call one after the other", outer)
 	}
 	// Raise the level before the step runs, or its result could not be saved.
-	if err := r.Node.RaiseLevel(r.Attempt.Context, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
+	if err := r.Node.RaiseLevel(r.Attempt.Context); err != nil {
 		return nil, r.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
 	saved, err := r.reserve(name)

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -23,8 +22,8 @@ import (
 type Node struct {
 	// Now returns the time on the scheduler's clock.
 	Now func() time.Time
-	// RaiseLevel makes sure of a feature level, and gives up soon.
-	RaiseLevel func(ctx context.Context, need commit.Need) error
+	// RaiseLevel makes sure of the feature level that steps need, and gives up soon.
+	RaiseLevel func(ctx context.Context) error
 	// Save returns when data is on disk as the execution's checkpoint, unless one with a higher number is there.
 	Save func(ctx context.Context, number uint64, data []byte) error
 	// SleepUntil returns the error with which the attempt lets its execution sleep.

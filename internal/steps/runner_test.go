@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
@@ -61,7 +60,7 @@ func (x *execution) nextAttempt() {
 		Attempt: Attempt{Context: x.ctx, Number: x.Attempt.Number + 1, Checkpoint: x.checkpoint, Redrive: x.redrive, WokenFrom: x.wokenFrom},
 		Node: &Node{
 			Now:        func() time.Time { return x.clock },
-			RaiseLevel: func(context.Context, commit.Need) error { return x.levelErr },
+			RaiseLevel: func(context.Context) error { return x.levelErr },
 			Save:       x.save,
 			SleepUntil: func(_ context.Context, until int64) error {
 				x.sleepUntil = until
