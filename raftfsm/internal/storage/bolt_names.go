@@ -15,12 +15,14 @@ const (
 	settingsBucket = "conf"
 )
 
-var (
-	// firstSettings are in each raft.db from its beginning.
-	firstSettings = []string{keyLogID, keyNodeID, keyTerm}
-	// voteSettings are what Raft writes at its first vote.
-	voteSettings = []string{"LastVoteCand", "LastVoteTerm"}
+// The settings of a vote. Raft writes the term, and then the candidate.
+const (
+	keyVoteTerm      = "LastVoteTerm"
+	keyVoteCandidate = "LastVoteCand"
 )
+
+// firstSettings are in each raft.db from its beginning.
+var firstSettings = []string{keyLogID, keyNodeID, keyTerm}
 
 // boltNames has the names in a raft.db.
 type boltNames struct {
@@ -33,31 +35,28 @@ type boltNames struct {
 func (n *boltNames) addSetting(key, checksummed []byte) {
 	name := string(key)
 	n.settings = append(n.settings, name)
-	isKnown := slices.Contains(firstSettings, name) || slices.Contains(voteSettings, name)
+	isKnown := slices.Contains(firstSettings, name) || name == keyVoteTerm || name == keyVoteCandidate
 	if !isKnown && !isIntactSetting(key, checksummed) {
 		n.doubtful = append(n.doubtful, name)
 	}
 }
 
-// check returns an error if the file lacks a bucket, or if the doubtful settings can be those that it lacks.
+// check returns an error if the file lacks a bucket, or may have lost a setting.
 func (n *boltNames) check() error {
-	if countLacking(n.buckets, []string{logsBucket, settingsBucket}) > 0 {
+	if !slices.Contains(n.buckets, logsBucket) || !slices.Contains(n.buckets, settingsBucket) {
 		return fmt.Errorf("holds the buckets %q instead of %q and %q", n.buckets, logsBucket, settingsBucket)
 	}
-	// The settings of each group come together, so one name alone cannot hide a whole vote.
-	for _, group := range [][]string{firstSettings, voteSettings} {
-		if lacking := countLacking(n.settings, group); lacking > 0 && len(n.doubtful) >= lacking {
-			return fmt.Errorf("holds the unknown setting %q, and not all of %q", n.doubtful[0], group)
-		}
+	lacks := func(name string) bool { return !slices.Contains(n.settings, name) }
+	if lacks(keyVoteTerm) && !lacks(keyVoteCandidate) {
+		return fmt.Errorf("holds the setting %q without %q", keyVoteCandidate, keyVoteTerm)
+	}
+	lacksOne := slices.ContainsFunc(firstSettings, lacks) || lacks(keyVoteTerm) != lacks(keyVoteCandidate)
+	// A node that has never voted lacks both settings of a vote. So does one in which a stretch of damage has hit both
+	// names. Their lengths are elsewhere in the page.
+	otherLength := func(name string) bool { return len(name) != len(keyVoteTerm) }
+	mayHideVote := lacks(keyVoteTerm) && len(slices.DeleteFunc(slices.Clone(n.doubtful), otherLength)) >= 2
+	if len(n.doubtful) > 0 && (lacksOne || mayHideVote) {
+		return fmt.Errorf("holds the unknown settings %q, and lacks a known one", n.doubtful)
 	}
 	return nil
-}
-
-func countLacking(have, want []string) (count int) {
-	for _, name := range want {
-		if !slices.Contains(have, name) {
-			count++
-		}
-	}
-	return count
 }

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
+var voteSettings = []string{keyVoteTerm, keyVoteCandidate}
+
 // logWith returns the path of a new log in which Raft has also stored some settings.
 func logWith(t *testing.T, settings ...string) string {
 	t.Helper()
@@ -48,7 +50,11 @@ func addOwnNames(tx *bbolt.Tx) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(inner.Put([]byte("key"), make([]byte, 9000)), tx.Bucket([]byte(settingsBucket)).Put([]byte("Format"), []byte{2}))
+	err = inner.Put([]byte("key"), make([]byte, 9000))
+	for _, name := range []string{"Created", "Format", "FirstIndexAt"} { // the last is as long as the names of a vote
+		err = errors.Join(err, tx.Bucket([]byte(settingsBucket)).Put([]byte(name), []byte{2}))
+	}
+	return err
 }
 
 func TestNewNamesAreNoDamage(t *testing.T) {
@@ -63,7 +69,6 @@ func TestNewNamesAreNoDamage(t *testing.T) {
 
 func TestEachWrongBitInANameIsDamage(t *testing.T) {
 	path := logWith(t, voteSettings...)
-	changeBolt(t, path, addOwnNames)
 	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -76,6 +81,15 @@ func TestEachWrongBitInANameIsDamage(t *testing.T) {
 			if b.checkPages() == nil && b.names.check() == nil {
 				t.Errorf("%q passes for %q", wrong, name)
 			}
+		}
+	}
+}
+
+// A crash can leave the term of a first vote without its candidate. Only damage leaves the other half.
+func TestHalfAVote(t *testing.T) {
+	for name, isSound := range map[string]bool{keyVoteTerm: true, keyVoteCandidate: false} {
+		if err := checkBoltFile(logWith(t, name)); (err == nil) != isSound {
+			t.Errorf("with only %s: %v", name, err)
 		}
 	}
 }

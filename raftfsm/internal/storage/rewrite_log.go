@@ -153,7 +153,8 @@ func (w *logRewrite) finish(ctx context.Context) error {
 	return w.replace(s.path, func() error { return s.reopenAfter(w.draft.rename) })
 }
 
-// copySettings copies all settings, also those that Chronos does not know.
+// copySettings copies all settings, also those that Chronos does not know. Unknown buckets stay behind: Raft cannot
+// reach them, raft-boltdb makes its own for the new file, and they may have erased data.
 func (w *logRewrite) copySettings() error {
 	for _, name := range w.log.settings {
 		key := []byte(name)
