@@ -182,7 +182,7 @@ cross:
 # 32-bit programs run on an amd64 machine as they are. Those for arm64 need qemu-user.
 .PHONY: test-386 test-arm64
 test-386: # in memory, each table takes a buffer of 128 MiB, and their garbage would use up the address space
-	GOMEMLIMIT=1GiB CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off ./store/... ./raftfsm ./raftfsm/internal/storage ./internal/disk
+	GOMEMLIMIT=1GiB CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off ./store/... ./raftfsm ./raftfsm/internal/storage ./raftfsm/internal/upkeep ./raftfsm/internal/rewrite ./internal/disk
 
 test-arm64:
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -short -vet=off -timeout 60m -exec qemu-aarch64 ./store/...

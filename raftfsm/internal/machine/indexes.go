@@ -5,7 +5,7 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 )
 
-// Package tally builds the indexes in steps. This file decides which step is made, and when. From feature level 5 on,
+// This file decides in which steps package tally builds the indexes, and when. From feature level 5 on,
 // lists read the query index. At level 4, entries maintain the index of failures. A state that is restored below
 // level 6 gets its index in steps, too.
 

@@ -5,8 +5,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Package tally keeps the table of kinds, and what each kind has done. This file decides when it does so, and copies
-// the kinds into jobs and executions.
+// The table of kinds, and what each kind has done, belong to package tally. This file decides when they change, and
+// copies the kinds into jobs and executions.
 
 // kind returns the number of the job's kind, tally.NoKind if it has none yet.
 func (job *jobState) kind() uint32 { return job.record.GetKind() }

@@ -23,7 +23,7 @@ func (w *Rewriter) Purge(ctx context.Context) error {
 	if err := w.makeWayForCopy(ctx); err != nil {
 		return err
 	}
-	if err := w.State(ctx); err != nil {
+	if err := w.rewriteState(ctx); err != nil {
 		return err
 	}
 	if err := w.replaceSnapshots(ctx); err != nil {

@@ -193,7 +193,7 @@ func TestCopyNeedsRoomUnlessItIsEmpty(t *testing.T) {
 	withRewriter(t, func(t *testing.T, f *fixture) {
 		must(t, f.files.Grow(400_000))
 		f.files.Leave(200_000)
-		if err := f.State(t.Context()); !errors.Is(err, disk.ErrNoRoom) {
+		if err := f.rewriteState(t.Context()); !errors.Is(err, disk.ErrNoRoom) {
 			t.Errorf("a copy of the state: %v", err)
 		}
 		f.omitsContent.Store(true)
@@ -206,11 +206,11 @@ func TestStateIsSwitchedOverUnderTheLock(t *testing.T) {
 		f.files.Writing <- struct{}{}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := f.State(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if err := f.rewriteState(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("while the state machine writes: %v", err)
 		}
 		<-f.files.Writing
-		must(t, f.State(t.Context()))
+		must(t, f.rewriteState(t.Context()))
 		must(t, f.files.Commit(nil, nil)) // the lock is free again
 	})
 }

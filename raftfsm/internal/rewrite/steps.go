@@ -17,7 +17,7 @@ func (w *Rewriter) TakeStep(ctx context.Context, step space.Step) error {
 	case space.DropOlder:
 		return w.dir.DropOlderSnapshots()
 	case space.RewriteState:
-		return w.State(ctx)
+		return w.rewriteState(ctx)
 	case space.EmptyNewest:
 		w.warnOfOnlyCopy()
 		return w.dir.EmptyNewestSnapshot(ctx)
@@ -69,8 +69,8 @@ func (w *Rewriter) snapshotAgain(ctx context.Context) error {
 	}
 }
 
-// State moves the state to new files. The state machine waits only for the last step.
-func (w *Rewriter) State(ctx context.Context) error {
+// rewriteState moves the state to new files. The state machine waits only for the last step.
+func (w *Rewriter) rewriteState(ctx context.Context) error {
 	if err := w.MakeRoomForCopy(); err != nil {
 		return err
 	}

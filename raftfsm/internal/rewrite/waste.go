@@ -5,7 +5,7 @@ import "context"
 // Shrink writes bloated files anew. There is room, so it leaves two snapshots.
 func (w *Rewriter) Shrink(ctx context.Context) error {
 	if w.dir.Measure().IsMostlyGarbage() {
-		if err := w.State(ctx); err != nil {
+		if err := w.rewriteState(ctx); err != nil {
 			return err
 		}
 	}
@@ -19,7 +19,7 @@ func (w *Rewriter) Shrink(ctx context.Context) error {
 func (w *Rewriter) Renew(ctx context.Context) error {
 	files := w.dir.Measure()
 	if files.HasOutgrownState() {
-		if err := w.State(ctx); err != nil {
+		if err := w.rewriteState(ctx); err != nil {
 			return err
 		}
 	}

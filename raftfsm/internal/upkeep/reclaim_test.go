@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // fillWithLog lets the log take nearly all of the volume, with entries that leave the state as it is.
@@ -45,6 +47,18 @@ func TestWritesDoNotWaitForAReliefThatKeepsFailing(t *testing.T) {
 		time.Sleep(reclaimRetryMin)
 		if r := f.Reading(); !r.IsTight || r.MustWait {
 			t.Errorf("after the second failure: %+v", r)
+		}
+	})
+}
+
+func TestLogIsDroppedIfNoSnapshotFits(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.snapshotErr.Store(&disk.ErrNoRoom)
+		f.fillWithLog(t)
+		f.start(t)
+		time.Sleep(3*reclaimRetryMin + time.Second/2)
+		if files := f.dir.Measure(); files.Log > 1<<20 {
+			t.Errorf("%+v", files)
 		}
 	})
 }

@@ -19,8 +19,8 @@ type fixture struct {
 	*Keeper
 	files *storagetest.Files
 
-	clusterRoom atomic.Int64 // 0: that of the own disk
-	snapshotErr atomic.Pointer[error]
+	clusterRoom atomic.Int64          // 0: that of the own disk
+	snapshotErr atomic.Pointer[error] // of each snapshot with content
 	proposed    atomic.Int64
 }
 
@@ -47,7 +47,7 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 }
 
 func (f *fixture) snapshot() error {
-	if err := f.snapshotErr.Load(); err != nil {
+	if err := f.snapshotErr.Load(); err != nil && !f.rewriter.OmitsContent() {
 		return *err
 	}
 	return f.files.TakeSnapshot()
