@@ -47,7 +47,7 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // live node has it in its code, with the definition of the newest such node (Options.Revision). A payload
 // that one node cannot decode goes to the others, and uses no attempt; it fails if none can. A job that returns to the
 // code, as after a rollback, is the same job, with its keys, requested pauses and history. Job.Schedule continues with its
-// next due time, as after a pause.
+// next due time, as after a pause. A program without any call of Define or Func removes no job, so its last one catches up.
 //
 // If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and line of
 // its call. There may be up to 5,000 calls. A new job does not exist before Run or its first trigger, so until

@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -56,6 +57,12 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 		"old begin leave new run run":   "- - new",
 		"old run leave new begin leave": "- -",
 		"old run begin leave item":      "- old old",
+		// An item belongs to the schedule under which it was triggered, however late it starts.
+		"old run book leave new run":                 "- - -",
+		"old run book leave run":                     "- old",
+		"old run book new run":                       "- old old",
+		"old run book leave new rebook run":          "- - new",
+		"old run book-far leave new run run run run": "- - new - new new",
 	} {
 		t.Run(script, func(t *testing.T) {
 			var cursors []string
@@ -83,6 +90,12 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 						pass(untilDue + time.Second)
 					case "run":
 						pass(untilDue + 5*time.Minute)
+					case "book":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(10 * time.Minute)})
+					case "book-far":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(2*time.Hour + 30*time.Minute)})
+					case "rebook":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(10 * time.Minute), Replace: true})
 					case "send":
 						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", Payload: []byte("sent")})
 						pass(time.Second)
@@ -93,6 +106,52 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 				}
 				pass(5 * time.Minute)
 				rig.WantSame(s.T, "cursors", cursors, strings.Fields(want))
+			})
+		})
+	}
+}
+
+// Without a stored step, the retry of an old run gets the payload of the new schedule.
+func TestRetryNeverMixesTwoAccounts(t *testing.T) {
+	for name, c := range map[string]struct {
+		stepFrom int    // the first attempt that stores a step
+		changes  string // "-" is Unschedule
+		want     string
+	}{
+		"no step":             {9, "- new", "old:old new:- new:-"},
+		"a step at once":      {1, "- new", "old:old old:old old:old"},
+		"a step in the retry": {2, "- new", "old:old new:- new:-"},
+		"an edit":             {9, "new", "old:old new:old new:old"},
+		"no new schedule":     {9, "-", "old:old old:old old:old"},
+		"both have left":      {9, "- new -", "old:old new:- new:-"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var calls []string
+			sync := func(ctx context.Context, x chronos.Execution) error {
+				chronos.SetOutput(ctx, x.Payload)
+				if x.Due.Hour() != 2 {
+					return nil
+				}
+				if x.Attempt >= c.stepFrom {
+					_, _ = chronos.Step(ctx, "open", func(context.Context) (int, error) { return 0, nil })
+				}
+				last, _ := chronos.PreviousSuccess(ctx)
+				calls = append(calls, string(x.Payload)+":"+cmp.Or(string(last.Output), "-"))
+				return rig.ErrBoom
+			}
+			retry := chronos.Retry{MaxAttempts: 3, Initial: 10 * time.Minute, Max: 10 * time.Minute, NoJitter: true}
+			inShop(t, chronos.Job{Retry: retry}, sync, func(s shop) {
+				s.of("ada").schedule(hourly, "old")
+				s.AdvanceTo("02:05:00")
+				for payload := range strings.FieldsSeq(c.changes) {
+					if payload == "-" {
+						s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+					} else {
+						s.of("ada").schedule(hourly, payload)
+					}
+				}
+				s.AdvanceTo("02:55:00")
+				rig.WantSame(s.T, "payloads and cursors", calls, strings.Fields(c.want))
 			})
 		})
 	}

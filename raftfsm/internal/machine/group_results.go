@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -56,7 +57,25 @@ func (e *entry) beganUnderFormer(g *store.GroupSchedule, exec string, x *store.E
 	if store.IsGroupRun(x) {
 		return store.HasLeft(g, exec, x) && e.follows(successStaysWithItsSchedule)
 	}
-	return x.ScheduleCreatedAt != never && x.ScheduleCreatedAt != g.CreatedAt
+	return isItemOfFormer(g, x)
+}
+
+// isItemOfFormer reports whether an item was triggered, or else first assigned, under an earlier schedule than g.
+func isItemOfFormer(g *store.GroupSchedule, x *store.Execution) bool {
+	under := cmp.Or(x.TriggeredUnder, x.ScheduleCreatedAt)
+	return under != never && under != g.GetCreatedAt()
+}
+
+// scheduleOfTrigger returns Execution.TriggeredUnder for the item of a trigger.
+func (e *entry) scheduleOfTrigger(job *jobState, c *command.Trigger) (createdAt int64, err error) {
+	if c.Group == "" || job.state.GroupSchedules == 0 || !e.follows(successStaysWithItsSchedule) {
+		return never, nil
+	}
+	g, err := e.tx.GroupSchedule(job.id, c.Group) // loadGroupSchedule would have it written again
+	if g.GetRemoved() {
+		return never, err
+	}
+	return g.GetCreatedAt(), err
 }
 
 // releaseResults leaves records that a schedule has kept to retention.

@@ -103,6 +103,9 @@ func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error
 		if !store.IsGroupRun(x) && e.follows(successStaysWithItsSchedule) {
 			x.ScheduleCreatedAt = g.GetCreatedAt()
 		}
+		if isItemOfFormer(g, x) {
+			x.PreviousSuccessUpTo = NoPreviousSuccess
+		}
 		return err
 	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)

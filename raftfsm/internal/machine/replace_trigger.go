@@ -213,6 +213,9 @@ func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *s
 	x.Note = e.cmd.Note
 	x.Trace = c.Trace
 	x.IsReplacement = e.follows(replaceReachesStarted)
+	if x.TriggeredUnder, err = e.scheduleOfTrigger(job, c); err != nil {
+		return err
+	}
 	switch {
 	case c.HasPayload:
 		x.HasPayload = true

@@ -80,8 +80,13 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
 // into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
+	under, err := e.scheduleOfTrigger(job, c)
+	if err != nil {
+		return nil, nil, err
+	}
 	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
+		x.TriggeredUnder = under
 		e.queueIfUnique(job, c, x)
 		if first == nil {
 			first = x
@@ -110,7 +115,12 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 
 // triggerLater creates an execution that waits for a time. If the job is paused, it waits for the resume.
 func (e *entry) triggerLater(job *jobState, c *command.Trigger, at int64) (*command.Result, error) {
+	under, err := e.scheduleOfTrigger(job, c)
+	if err != nil {
+		return nil, err
+	}
 	x := e.newTriggered(job, c)
+	x.TriggeredUnder = under
 	x.Status = store.Status_STATUS_PENDING
 	x.Version = job.version()
 	x.CreatedAt = e.now
@@ -336,7 +346,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		return &store.Execution{
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, FormerKey: formerKey, Group: x.Group, Actor: x.Actor, Note: x.Note, Trace: x.Trace,
-			IsReplacement: x.IsReplacement, KeysAreTemporary: x.KeysAreTemporary,
+			IsReplacement: x.IsReplacement, KeysAreTemporary: x.KeysAreTemporary, TriggeredUnder: x.TriggeredUnder,
 		}
 	}
 	copyPayload := func(exec string) error {

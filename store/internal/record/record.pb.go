@@ -2903,6 +2903,7 @@ type Execution struct {
 	ParentsDropped     bool   `protobuf:"varint,281,opt,name=parents_dropped,json=parentsDropped,proto3" json:"parents_dropped,omitempty"`               // it only counts the results that a paused follower has not kept
 	KeptResultBytes    uint32 `protobuf:"varint,282,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`          // what the parents that a pause has skipped at this level take in the store
 	ScheduleCreatedAt  int64  `protobuf:"varint,283,opt,name=schedule_created_at,json=scheduleCreatedAt,proto3" json:"schedule_created_at,omitempty"`    // of an item: that of its group's schedule at its first assignment; 0 = there was none
+	TriggeredUnder     int64  `protobuf:"varint,284,opt,name=triggered_under,json=triggeredUnder,proto3" json:"triggered_under,omitempty"`               // the same at its trigger
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -3661,6 +3662,13 @@ func (x *Execution) GetKeptResultBytes() uint32 {
 func (x *Execution) GetScheduleCreatedAt() int64 {
 	if x != nil {
 		return x.ScheduleCreatedAt
+	}
+	return 0
+}
+
+func (x *Execution) GetTriggeredUnder() int64 {
+	if x != nil {
+		return x.TriggeredUnder
 	}
 	return 0
 }
@@ -8601,7 +8609,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xc9\x1c\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xf3\x1c\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8733,7 +8741,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x14repeats_failed_steps\x18\x98\x02 \x01(\bR\x12repeatsFailedSteps\x12(\n" +
 	"\x0fparents_dropped\x18\x99\x02 \x01(\bR\x0eparentsDropped\x12+\n" +
 	"\x11kept_result_bytes\x18\x9a\x02 \x01(\rR\x0fkeptResultBytes\x12/\n" +
-	"\x13schedule_created_at\x18\x9b\x02 \x01(\x03R\x11scheduleCreatedAt\"5\n" +
+	"\x13schedule_created_at\x18\x9b\x02 \x01(\x03R\x11scheduleCreatedAt\x12(\n" +
+	"\x0ftriggered_under\x18\x9c\x02 \x01(\x03R\x0etriggeredUnder\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

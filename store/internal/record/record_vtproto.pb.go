@@ -1910,6 +1910,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.TriggeredUnder != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TriggeredUnder))
+		i--
+		dAtA[i] = 0x11
+		i--
+		dAtA[i] = 0xe0
+	}
 	if m.ScheduleCreatedAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ScheduleCreatedAt))
 		i--
@@ -7999,6 +8006,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.ScheduleCreatedAt != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ScheduleCreatedAt))
+	}
+	if m.TriggeredUnder != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.TriggeredUnder))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -17121,6 +17131,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.ScheduleCreatedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 284:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TriggeredUnder", wireType)
+			}
+			m.TriggeredUnder = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.TriggeredUnder |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
