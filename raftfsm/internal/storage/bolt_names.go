@@ -28,15 +28,14 @@ var firstSettings = []string{keyLogID, keyNodeID, keyTerm}
 type boltNames struct {
 	buckets  []string
 	settings []string
-	// doubtful has the unknown settings without a valid checksum. All that Raft writes has one, which covers the name.
+	// doubtful has the further settings without a valid checksum. All that Raft writes has one, which covers the name.
 	doubtful []string
 }
 
 func (n *boltNames) addSetting(key, checksummed []byte) {
 	name := string(key)
 	n.settings = append(n.settings, name)
-	isKnown := slices.Contains(firstSettings, name) || name == keyVoteTerm || name == keyVoteCandidate
-	if !isKnown && !isIntactSetting(key, checksummed) {
+	if !slices.Contains(firstSettings, name) && !isIntactSetting(key, checksummed) {
 		n.doubtful = append(n.doubtful, name)
 	}
 }

@@ -64,11 +64,14 @@ func TestNewWorkIsRefusedUntilThereIsRoom(t *testing.T) {
 		f.clusterRoom.Store(6 << 20) // the limit is a quarter
 		f.MeasureSoon()
 		synctest.Wait()
+		if !f.Reading().LacksRoom() {
+			t.Error("the survey has not decided at once")
+		}
 		if err := propose(FromCaller); !errors.Is(err, store.ErrDiskFull) || !strings.Contains(err.Error(), "the disk of node other allows 1 MiB") {
 			t.Errorf("from a caller: %v", err)
 		}
 		must(t, propose(FromHandler)) // it may pass the limit by a third
-		if w, use := f.NoRoom(), f.RoomUse(); w == nil || w.Node != "other" || use == nil || use.Limit != 6<<20/4 || !f.Reading().LacksRoom() {
+		if w, use := f.NoRoom(), f.RoomUse(); w == nil || w.Node != "other" || use == nil || use.Limit != 6<<20/4 {
 			t.Errorf("it says %v and %v", w, use)
 		}
 
@@ -85,6 +88,27 @@ func TestNewWorkIsRefusedUntilThereIsRoom(t *testing.T) {
 		if got := f.proposed.Load(); got != 4 || f.NoRoom() != nil {
 			t.Errorf("%d commands were proposed; %v", got, f.NoRoom())
 		}
+	})
+}
+
+// On a full disk no history can be shed, so a call gets the node's answer at once.
+func TestNewWorkWaitsForADecisionUnlessTheDiskIsFull(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.last.Store(&Reading{undecided: true})
+		propose := func() error {
+			ctx, stop := context.WithTimeout(t.Context(), time.Second)
+			defer stop()
+			_, err := f.Propose(ctx, FromCaller, []*command.Command{trigger("job", "")})
+			return err
+		}
+		if err := propose(); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		f.files.Leave(-32 << 20)
+		if f.dir.Guard.Check() == nil {
+			t.Fatal("the disk is not full")
+		}
+		must(t, propose())
 	})
 }
 

@@ -61,6 +61,19 @@ func TestFitResults(t *testing.T) {
 	})
 }
 
+func TestSuccessKeepsItsLogUntilTheDiskIsFull(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		const room = 100 << 20
+		for _, isFull := range []bool{false, true} {
+			f.last.Store(&Reading{Room: room, state: space.State{Bytes: room / 2}, refuses: true, IsFull: isFull})
+			now, _ := f.FitResults([]*command.Command{finish(&command.Finish{Status: store.Status_STATUS_SUCCEEDED, Log: []byte("line")})})
+			if hasLog := now[0].GetFinish().Log != nil; hasLog == isFull {
+				t.Errorf("full: %v, with its log: %v", isFull, hasLog)
+			}
+		}
+	})
+}
+
 func fateOf(result *command.Finish, now []*command.Command) string {
 	if len(now) == 0 {
 		return "later"

@@ -63,6 +63,22 @@ func TestLogIsDroppedIfNoSnapshotFits(t *testing.T) {
 	})
 }
 
+// An emptied snapshot counts like bloated files.
+func TestFilesAreDueAfterTwoChecksInARow(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.putJobs(t)
+		must(t, f.files.TakeSnapshot())
+		must(t, f.dir.EmptyNewestSnapshot(t.Context()))
+		var check bloatCheck
+		for i, want := range []bool{false, true, false, true} {
+			f.commit(t, nil)
+			if got := check.isDue(f.dir); got != want {
+				t.Errorf("check %d: due is %v", i, got)
+			}
+		}
+	})
+}
+
 func TestOnlyADirectoryThatMayBeCopiedRenewsItsSnapshot(t *testing.T) {
 	for name, mayBeCopied := range map[string]bool{"single node": true, "member": false} {
 		t.Run(name, func(t *testing.T) {

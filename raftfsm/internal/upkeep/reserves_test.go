@@ -91,7 +91,8 @@ func TestOnlyAFollowerGoesOnWithoutAReserve(t *testing.T) {
 			t.Error("a leader goes on")
 		}
 		f.node.Follows = yes
-		if !mayUse(result, checkpoint("job")) {
+		keepPayload := &command.Command{Body: &command.Command_KeepPayload{KeepPayload: &command.KeepPayload{Job: "job"}}}
+		if !mayUse(result, checkpoint("job"), keepPayload) {
 			t.Error("the attempts of a follower cannot end")
 		}
 		if mayUse(trigger("cleanup", ""), trigger("job", "")) {
