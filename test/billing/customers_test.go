@@ -59,6 +59,9 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 		"old run begin leave item":      "- old old",
 		// An item belongs to the schedule under which it was triggered, however late it starts.
 		"old run book leave new run":                 "- - -",
+		"old run item":                               "- old",
+		"old begin send leave new run":               "- - -",
+		"other old begin leave book-own new run":     "- - sent",
 		"old run book leave run":                     "- old",
 		"old run book new run":                       "- old old",
 		"old run book leave new rebook run":          "- - new",
@@ -92,6 +95,10 @@ func TestNewScheduleHasNoPreviousSuccess(t *testing.T) {
 						pass(untilDue + 5*time.Minute)
 					case "book":
 						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(10 * time.Minute)})
+					case "other":
+						s.of("bob").schedule(chronos.Every(1000*time.Hour), word)
+					case "book-own":
+						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(10 * time.Minute), Payload: []byte("sent")})
 					case "book-far":
 						s.MustTrigger("job", chronos.TriggerRequest{Group: "ada", At: time.Now().Add(2*time.Hour + 30*time.Minute)})
 					case "rebook":
