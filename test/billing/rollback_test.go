@@ -187,6 +187,19 @@ func TestJobReturnsWithAnotherSchedule(t *testing.T) {
 	}
 }
 
+// The absence has ended the old schedule, so the new one starts like that of a new job.
+func TestJobReturnsWithAStartAfterItsLastDate(t *testing.T) {
+	inProgram(t, chronos.Job{Schedule: chronos.At(rig.At("01:00:00"))}, rig.Succeed, func(p *program) {
+		p.StopFor(time.Second)
+		p.start(false)
+		p.StopFor(150 * time.Minute)
+		p.job.Schedule = dailyFromNow()
+		p.start(true)
+		p.wantSuccesses(1)
+		p.wantOwed("1 due time")
+	})
+}
+
 func TestPauseEndsDuringAnAbsence(t *testing.T) {
 	for _, schedule := range []chronos.Schedule{hourly, chronos.After(time.Hour)} {
 		inProgram(t, chronos.Job{Schedule: schedule}, rig.Succeed, func(p *program) {
