@@ -34,7 +34,7 @@ func TestDiskIsMeasuredWhenTheLogGrowsAndOnceAMinute(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.start(t)
 		isMeasuredAfter := func(event func()) bool {
-			room := f.clusterRoom.Add(1 << 30)
+			room := f.clusterRoom.Add(3 << 30) // unlike the own room, also on 32 bits
 			event()
 			synctest.Wait()
 			return f.Reading().Room == room
