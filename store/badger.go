@@ -117,8 +117,8 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *badgerfix.Control, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	if Narrow && !o.InMemory && o.untested != "" && !avoidsOverflow(badgerOptions(dir, o, log)) {
-		return nil, nil, errUnboundedTables
+	if err := checkBuilder(dir, o, log); err != nil {
+		return nil, nil, err
 	}
 	// Badger writes the memtables that it finds to tables, in the background and with its pool.
 	idle := o.NoCompaction && (o.InMemory || !hasMemtableLog(dir))

@@ -3,10 +3,12 @@ package store
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"math/bits"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -38,11 +40,36 @@ func avoidOverflow(b *badger.Options) {
 	b.BaseTableSize = largest * badgerfile.BufferPerByte / 2 // the buffer has twice this size, rounded up to a power of two
 }
 
-// avoidsOverflow tries whether the options from avoidOverflow do their job. It is for an untested Badger, whose builder may
-// have other buffers.
-func avoidsOverflow(b badger.Options) bool {
-	largest := 2 * b.BaseTableSize / badgerfile.BufferPerByte
-	return badgerfile.BuildsWholeTable(b, int(largest))
+// A builderTrial shows whether the options from avoidOverflow do their job with an untested Badger, whose builder may have
+// other buffers.
+type builderTrial struct {
+	version       string
+	baseTableSize int64
+}
+
+// builderTrials has the result of each trial in this process, because one allocates over 40 MiB, and rewrites are frequent.
+var builderTrials = struct {
+	sync.Mutex
+	passed map[builderTrial]bool
+}{passed: map[builderTrial]bool{}}
+
+// checkBuilder returns an error if an untested Badger would write damaged tables to dir.
+func checkBuilder(dir string, o Options, log *slog.Logger) error {
+	if !Narrow || o.InMemory || o.untested == "" {
+		return nil
+	}
+	b := badgerOptions(dir, o, log)
+	trial := builderTrial{o.untested, b.BaseTableSize}
+	builderTrials.Lock()
+	defer builderTrials.Unlock()
+	if _, ok := builderTrials.passed[trial]; !ok {
+		largest := 2 * b.BaseTableSize / badgerfile.BufferPerByte
+		builderTrials.passed[trial] = badgerfile.BuildsWholeTable(b, int(largest))
+	}
+	if !builderTrials.passed[trial] {
+		return errUnboundedTables
+	}
+	return nil
 }
 
 // avoidOverflowInMemory is for a state that is not rewritten, and so needs compactions. It makes an overflow unlikely:

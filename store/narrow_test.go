@@ -99,3 +99,23 @@ func TestTrialOfAnUntestedBuilder(t *testing.T) {
 		t.Error("a table that has outgrown its buffer counts as whole")
 	}
 }
+
+// The result of a trial holds for the process, and a start that it refuses does not count as a crash.
+func TestRefusedBuilderLeavesACleanStop(t *testing.T) {
+	const faulty = "badger v4.98.0"
+	dir := t.TempDir()
+	s := open(t, Options{Dir: dir, NoSync: true})
+	builderTrials.Lock()
+	builderTrials.passed[builderTrial{faulty, s.live().db.Opts().BaseTableSize}] = false
+	builderTrials.Unlock()
+	closeStore(t, s)
+
+	for _, dir := range []string{dir, t.TempDir()} {
+		if _, err := Open(Options{Dir: dir, NoSync: true, untested: faulty}); !errors.Is(err, errUnboundedTables) {
+			t.Fatalf("got %v", err)
+		}
+		if open(t, Options{Dir: dir, NoSync: true}).Unclean() {
+			t.Error("the refusal has removed the mark of a clean stop")
+		}
+	}
+}

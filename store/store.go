@@ -325,6 +325,9 @@ func (s *Store) openState(name string) error {
 			return err
 		}
 	}
+	if err := checkBuilder(dir, s.opts, s.log); err != nil { // while the last stop still counts as clean
+		return err
+	}
 	options := s.opts
 	if options.onFullDisk = s.guard.Check() != nil; options.onFullDisk {
 		if err := s.guard.CheckLast(bytesNeededToOpen(dir, options, s.unclean)); err != nil {
