@@ -50,8 +50,8 @@ func newLogSpace(dir string, fix *badgerfix.Control, o Options) *logSpace {
 			if n, err := strconv.Atoi(digits); err == nil && n >= m.nextLogNumber {
 				m.nextLogNumber = n + 1
 			}
-		} else if strings.HasSuffix(e.Name(), ".vlog") && o.mayShortenFiles() {
-			shortenValueLog(path)
+		} else if strings.HasSuffix(e.Name(), ".vlog") {
+			prepareValueLog(path, o)
 		}
 	}
 	newest := m.path(m.nextLogNumber - 1) // the memtable log to which Badger writes

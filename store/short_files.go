@@ -41,8 +41,12 @@ func prepareDiscard(dir string, o Options) {
 	}
 }
 
-// shortenValueLog leaves a value log only the blocks of its header, because it never gets a value.
-func shortenValueLog(path string) {
+// prepareValueLog leaves a value log only the blocks of its header, because it never gets a value.
+func prepareValueLog(path string, o Options) {
+	if !o.mayShortenFiles() {
+		_ = disk.Allocate(path, 64<<10) // an untested Badger may write more than a header, also on a full disk
+		return
+	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return

@@ -77,6 +77,7 @@ func TestUntestedBadgerKeepsWholeFiles(t *testing.T) {
 		afterRewrite := shortFiles(t, s.live())
 		memtable, _ := s.live().fix.Log()
 		blocks := disk.Usage(memtable.Name())
+		valueLogBlocks := disk.Usage(filepath.Join(s.live().dir, "000001.vlog"))
 		closeStore(t, s)
 
 		if untested == "" {
@@ -87,6 +88,9 @@ func TestUntestedBadgerKeepsWholeFiles(t *testing.T) {
 		}
 		if atStart != nil || afterRewrite != nil || blocks < memAllocate {
 			t.Errorf("short at the start: %v; after a rewrite: %v; the memtable's log has %d bytes of blocks", atStart, afterRewrite, blocks)
+		}
+		if valueLogBlocks < 64<<10 {
+			t.Errorf("the value log has %d bytes of blocks", valueLogBlocks)
 		}
 		if strings.Count(log.String(), newer) != 1 {
 			t.Errorf("logged: %s", &log)
