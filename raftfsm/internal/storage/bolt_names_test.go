@@ -67,6 +67,23 @@ func TestNewNamesAreNoDamage(t *testing.T) {
 	}
 }
 
+// Bolt walks through all buckets when it opens a file, so the check must reach those within an unknown one.
+func TestUnknownBucketsAreCheckedToTheirEnd(t *testing.T) {
+	for depth, isSound := range map[int]bool{boltDepthMax: true, boltDepthMax + 1: false} {
+		path := logWith(t)
+		changeBolt(t, path, func(tx *bbolt.Tx) error {
+			bucket, err := tx.CreateBucket([]byte("meta"))
+			for i := 1; i < depth && err == nil; i++ {
+				bucket, err = bucket.CreateBucket([]byte("inner"))
+			}
+			return err
+		})
+		if err := checkBoltFile(path); (err == nil) != isSound {
+			t.Errorf("%d buckets within each other: %v", depth, err)
+		}
+	}
+}
+
 func TestEachWrongBitInANameIsDamage(t *testing.T) {
 	path := logWith(t, voteSettings...)
 	file, err := os.ReadFile(path)
@@ -113,5 +130,24 @@ func TestRewriteKeepsUnknownSettings(t *testing.T) {
 		if got, err := log.GetUint64([]byte(name)); got != want {
 			t.Errorf("%s is %d: %v", name, got, err)
 		}
+	}
+}
+
+// What raft-boltdb writes into a new file describes that file.
+func TestRewriteLeavesTheSettingsOfTheNewFile(t *testing.T) {
+	key := []byte("Created")
+	old, errOld := openBolt(logWith(t, string(key)), true)
+	fresh, errFresh := openBolt(logWith(t), true)
+	if err := errors.Join(errOld, errFresh); err != nil {
+		t.Fatal(err)
+	}
+	defer old.Close()
+	defer fresh.Close()
+	w := &logRewrite{log: &LogStore{backend: old, settings: []string{string(key)}}, to: fresh}
+	if err := errors.Join(fresh.Set(key, []byte("today")), w.copySettings()); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := fresh.Get(key); string(got) != "today" {
+		t.Errorf("got %q: %v", got, err)
 	}
 }
