@@ -14,7 +14,7 @@ import (
 // All steps of an execution are in one checkpoint, so each save writes them all, and an attempt has either steps or
 // checkpoints of its own.
 
-// maxBytes is how large the steps of an execution may be together.
+// maxBytes is how large the steps of an execution may be together: as large as any checkpoint.
 const maxBytes = 256 << 10
 
 // loadOnce reads the steps of earlier attempts. The caller holds r.mu.
