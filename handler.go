@@ -393,9 +393,9 @@ type Success struct {
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
 // a job that runs on every node, the successes on the same node count. In a job whose groups have or had
 // schedules, each group gets its own newest success or none. Retention keeps that only while the group has a schedule.
-// A group's new schedule starts with none, also after Unschedule; an edit keeps it. A retry that gets the new schedule's
-// payload has none either. Trigger a new account's first item after Schedule: in a group without a schedule, an item gets
-// any earlier success.
+// A group's new schedule starts with none, also after Unschedule; an edit keeps it. A run of the old schedule that goes on
+// with the new one's payload, as a retry without a stored step does, counts as a run of the new one. Trigger a new account's
+// first item after Schedule: in a group without a schedule, an item gets any earlier success.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {
@@ -423,7 +423,7 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 	case !isByGroup || c.attempt.Group == "":
 		return c.searchSuccess(ctx, func(x *store.Execution) bool { return !isByGroup || x.Group == "" })
 	}
-	row, err := ledger.SuccessOfGroup(context.WithoutCancel(ctx), c.node.source(), job, exec, c.attempt.Payload)
+	row, err := ledger.SuccessOfGroup(context.WithoutCancel(ctx), c.node.source(), job, exec)
 	if row.Record != nil {
 		out = successFrom(job, row.Exec, row.Record)
 	}

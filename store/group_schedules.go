@@ -34,6 +34,23 @@ func IsPlainRun(x *Execution) bool {
 	return x.Group == "" && !x.HasPayload && x.Origin != Origin_ORIGIN_BACKFILL
 }
 
+// IsRunOf reports whether a run belongs to the schedule in a group's record, even if that is removed. g may be nil.
+func IsRunOf(g *GroupSchedule, exec string, x *Execution) bool {
+	switch {
+	case x.ScheduleCreatedAt != 0:
+		return x.ScheduleCreatedAt == g.GetCreatedAt()
+	case g.GetRemoved():
+		return g.CreatedAt <= x.CreatedAt
+	}
+	return !HasLeft(g, exec, x)
+}
+
+// MustPassTo reports whether a run belongs to a former schedule of its group, but would start with the payload of g, which
+// has replaced that of the former. g may be nil.
+func MustPassTo(g *GroupSchedule, exec string, x *Execution) bool {
+	return g != nil && !x.PayloadKept && g.State.Generation == KeyGeneration(exec) && !IsRunOf(g, exec, x)
+}
+
 // sharedPayloadMark begins the key of a payload that the runs of a schedule share. No key of an execution begins so.
 const sharedPayloadMark = "~"
 

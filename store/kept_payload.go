@@ -25,7 +25,7 @@ func (r *Reader) RenewedPayload(job, exec string, x *Execution) (*Payload, error
 	}
 	if IsGroupRun(x) {
 		g, err := r.GroupSchedule(job, x.Group)
-		if err != nil || !isEditOf(g, exec, x) {
+		if err != nil || !IsRunOf(g, exec, x) { // a later schedule may be that of another account
 			return nil, err
 		}
 		if p, err := r.Payload(job, SharedPayloadKey(g.State.Generation)); p != nil || err != nil {
@@ -47,13 +47,4 @@ func (r *Reader) PayloadOf(job, exec string, x *Execution) (*Payload, error) {
 		}
 	}
 	return r.Payload(job, PayloadKeyOf(exec, x))
-}
-
-// isEditOf reports whether the record of a group has the schedule that has made a run. A later schedule may be that of
-// another account. g may be nil.
-func isEditOf(g *GroupSchedule, exec string, x *Execution) bool {
-	if g.GetRemoved() {
-		return g.CreatedAt <= x.CreatedAt
-	}
-	return !HasLeft(g, exec, x)
 }

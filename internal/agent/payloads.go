@@ -97,6 +97,9 @@ func (s payloadSource) read(r *store.Reader) ([]byte, error) {
 
 // readShared reads the payload of a group's schedule, or that of the job if the schedule has none.
 func (s payloadSource) readShared(r *store.Reader) ([]byte, error) {
+	if err := checkSchedule(r, s.attempt); err != nil {
+		return nil, err
+	}
 	p, err := r.Payload(s.attempt.Job, s.sharedKey)
 	if p != nil || err != nil {
 		return p.GetData(), err
@@ -105,6 +108,24 @@ func (s payloadSource) readShared(r *store.Reader) ([]byte, error) {
 		return nil, err
 	}
 	return readJobPayload(r, s.attempt.Job, s.jobVersion)
+}
+
+// checkSchedule returns errOutdated if a run's group has got a new schedule since the assignment. The next assignment gives
+// the run the previous success that goes with the new payload. Unschedule itself recalls a first attempt.
+func checkSchedule(r *store.Reader, at *dispatch.Attempt) error {
+	if at.Number == 1 || r.Applied().GetLevel() < raftfsm.Level9 {
+		return nil
+	}
+	job, exec, _ := store.SplitID(at.ID)
+	x, err := r.Execution(job, exec)
+	if x == nil {
+		return err
+	}
+	g, err := r.GroupSchedule(job, x.Group)
+	if store.MustPassTo(g, exec, x) {
+		return errOutdated
+	}
+	return err
 }
 
 // readOwnPayload reads the payload of an execution. While a node has an attempt, only that attempt changes it.

@@ -1,18 +1,16 @@
 package ledger
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/chronos-go/chronos/store"
 )
 
 // SuccessOfGroup returns the previous success of an unfinished execution within its group. The row has no record if there
-// is none. payload is that of the attempt that asks.
-func SuccessOfGroup(ctx context.Context, s Source, job, exec string, payload []byte) (Row, error) {
+// is none.
+func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error) {
 	var x, named *store.Execution
 	var schedule *store.GroupSchedule
-	var isOfNewSchedule bool
 	err := s.View(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); x == nil {
 			return err
@@ -20,13 +18,10 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string, payload []b
 		if named, err = r.Execution(job, x.PreviousSuccessUpTo); err != nil {
 			return err
 		}
-		if schedule, err = r.GroupSchedule(job, x.Group); err != nil {
-			return err
-		}
-		isOfNewSchedule, err = hasPayloadOfSuccessor(r, job, exec, x, schedule, payload)
+		schedule, err = r.GroupSchedule(job, x.Group)
 		return err
 	})
-	if x == nil || isOfNewSchedule || err != nil {
+	if x == nil || err != nil {
 		return Row{}, err
 	}
 	isOwn := func(old *store.Execution) bool {
@@ -52,19 +47,6 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string, payload []b
 		}
 	}
 	return Row{}, nil
-}
-
-// hasPayloadOfSuccessor reports whether a run has the payload of a schedule that its group has got after the run was
-// made, as a retry without a stored step does. It then works for the new account, and must not get the old one's success.
-func hasPayloadOfSuccessor(r *store.Reader, job, exec string, x *store.Execution, g *store.GroupSchedule, payload []byte) (bool, error) {
-	if g == nil || !store.IsGroupRun(x) || !store.HasLeft(g, exec, x) {
-		return false, nil
-	}
-	if g.Removed && g.CreatedAt <= x.CreatedAt { // it is the run's own
-		return false, nil
-	}
-	newest, err := r.Payload(job, store.SharedPayloadKey(g.State.Generation))
-	return newest != nil && bytes.Equal(newest.Data, payload), err
 }
 
 // beganUnderSchedule reports whether the group of an execution had a schedule at its first attempt. g is the present one, or

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -140,7 +141,7 @@ func TestRetryNeverMixesTwoAccounts(t *testing.T) {
 					return nil
 				}
 				if x.Attempt >= c.stepFrom {
-					_, _ = chronos.Step(ctx, "open", func(context.Context) (int, error) { return 0, nil })
+					storeStep(ctx)
 				}
 				last, _ := chronos.PreviousSuccess(ctx)
 				calls = append(calls, string(x.Payload)+":"+cmp.Or(string(last.Output), "-"))
@@ -162,6 +163,166 @@ func TestRetryNeverMixesTwoAccounts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// reconnect gives the customer a new schedule.
+func (s shop) reconnect(payload string) {
+	s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+	s.of("ada").schedule(hourly, payload)
+}
+
+// cursorLog has the payload and the hour of each call, and those of its previous success.
+type cursorLog []string
+
+func (l *cursorLog) note(ctx context.Context, x chronos.Execution) {
+	own := fmt.Sprintf("%s%d", x.Payload, x.Due.Hour())
+	last, _ := chronos.PreviousSuccess(ctx)
+	*l = append(*l, own+":"+string(last.Output))
+	chronos.SetOutput(ctx, []byte(own))
+}
+
+func storeStep(ctx context.Context) {
+	_, _ = chronos.Step(ctx, "open", func(context.Context) (int, error) { return 0, nil })
+}
+
+// The run of 02:00 goes on at 02:10. What its payload looks like decides nothing.
+func TestRunBelongsToTheScheduleOfItsPayload(t *testing.T) {
+	for name, c := range map[string]struct {
+		sleeps  bool
+		payload string
+		want    string
+	}{
+		"a retry":                       {false, "b", "a2:a1 b2: b3:b2"},
+		"a retry with an equal payload": {false, "a", "a2:a1 a2: a3:a2"},
+		"a retry with the job's":        {false, "", "a2:a1 2: 3:2"},
+		"a sleep":                       {true, "b", "a2:a1 a2:a1 b3:"},
+		"a sleep with an equal payload": {true, "a", "a2:a1 a2:a1 a3:"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var calls cursorLog
+			sync := func(ctx context.Context, x chronos.Execution) error {
+				calls.note(ctx, x)
+				switch {
+				case x.Due.Hour() != 2:
+				case c.sleeps:
+					return chronos.Sleep(ctx, "rest", 10*time.Minute)
+				case x.Attempt == 1:
+					return chronos.RetryAfter(10*time.Minute, rig.ErrBoom)
+				}
+				return nil
+			}
+			inShop(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 2, NoJitter: true}}, sync, func(s shop) {
+				s.of("ada").schedule(hourly, "a")
+				s.AdvanceTo("02:05:00")
+				s.reconnect(c.payload)
+				s.AdvanceTo("03:05:00")
+				rig.WantSame(s.T, "calls", []string(calls[1:]), strings.Fields(c.want))
+			})
+		})
+	}
+}
+
+// A node reads the payload only when the attempt has its memory, which another job holds here.
+func TestAssignedRetryNeverMixesTwoAccounts(t *testing.T) {
+	rig.PassesDays(t)
+	rig.InMemory(t, chronos.Options{PayloadMemory: 1}, func(r *rig.Node) {
+		var calls cursorLog
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if x.Job == "other" {
+				time.Sleep(5*time.Second + 80*time.Millisecond)
+				return nil
+			}
+			calls.note(ctx, x)
+			if x.Due.Hour() == 2 && x.Attempt == 1 {
+				return chronos.RetryAfter(10*time.Second, rig.ErrBoom)
+			}
+			return nil
+		})
+		r.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 2, NoJitter: true}})
+		r.MustPut(chronos.Job{ID: "other"})
+		r.Start()
+		s := shop{Node: r}
+		s.of("ada").schedule(hourly, "a")
+		s.AdvanceTo("02:00:05")
+		s.MustTrigger("other", chronos.TriggerRequest{Payload: make([]byte, 10_000)})
+		s.AdvanceTo("02:00:10")
+		pass(50 * time.Millisecond) // before the node gives back what has to wait
+		s.reconnect("b")
+		s.AdvanceTo("03:05:00")
+		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: a2:a1 b2: b3:b2"))
+	})
+}
+
+// Retention has removed the success from which the old account's run has continued.
+func TestLateRedriveNeverMixesTwoAccounts(t *testing.T) {
+	for hasStep, want := range map[bool]string{true: "a2: b5:b4", false: "b2:b4 b5:b4"} {
+		var calls cursorLog
+		var failed string
+		sync := func(ctx context.Context, x chronos.Execution) error {
+			calls.note(ctx, x)
+			if hasStep {
+				storeStep(ctx)
+			}
+			if x.Due.Hour() == 2 && x.Attempt == 1 {
+				failed = x.ID
+				return rig.ErrBoom
+			}
+			return nil
+		}
+		inShop(t, chronos.Job{Retention: chronos.Retention{Age: 150 * time.Minute}}, sync, func(s shop) {
+			s.of("ada").schedule(hourly, "a")
+			s.AdvanceTo("02:05:00")
+			s.reconnect("b")
+			s.AdvanceTo("04:20:00")
+			_, err := s.Redrive(s.Ctx, failed)
+			s.Must(err)
+			s.AdvanceTo("05:05:00")
+			rig.WantSame(s.T, "calls", []string(calls[4:]), strings.Fields(want))
+		})
+	}
+}
+
+// A run that has passed to the new schedule gets its edits, also with a stored step.
+func TestEditReachesARunOfTheFormerSchedule(t *testing.T) {
+	var calls cursorLog
+	sync := func(ctx context.Context, x chronos.Execution) error {
+		calls.note(ctx, x)
+		if x.Attempt > 1 {
+			storeStep(ctx)
+		}
+		return chronos.RetryAfter(10*time.Minute, rig.ErrBoom)
+	}
+	inShop(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 4, NoJitter: true}}, sync, func(s shop) {
+		s.of("ada").schedule(hourly, "a")
+		s.AdvanceTo("01:05:00")
+		s.reconnect("wrong")
+		s.AdvanceTo("01:15:00")
+		s.of("ada").schedule(hourly, "b")
+		s.AdvanceTo("01:25:00")
+		s.reconnect("c")
+		s.AdvanceTo("01:35:00")
+		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: wrong1: b1: b1:"))
+	})
+}
+
+// The node must not wait for a rule that the state machine does not follow yet.
+func TestRetryOfTheFormerScheduleBesideAnOlderRelease(t *testing.T) {
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
+	var calls cursorLog
+	sync := func(ctx context.Context, x chronos.Execution) error {
+		calls.note(ctx, x)
+		if x.Due.Hour() == 1 {
+			return nil
+		}
+		return chronos.RetryAfter(10*time.Minute, rig.ErrBoom)
+	}
+	inShop(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 2}}, sync, func(s shop) {
+		s.of("ada").schedule(hourly, "a")
+		s.AdvanceTo("02:05:00")
+		s.reconnect("b")
+		s.AdvanceTo("02:30:00")
+		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: a2:a1 b2:a1"))
+	})
 }
 
 func TestItemOfANewScheduleBesideAnOlderRelease(t *testing.T) {

@@ -125,7 +125,10 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	x.Token = e.nextSequence()
 	x.Version = job.version()
-	if err := e.setPreviousSuccess(job, x); err != nil { // the handler may ask for it
+	if err := e.setPreviousSuccess(job, exec, x); err != nil { // the handler may ask for it
+		return err
+	}
+	if err := e.passToNewSchedule(job, exec, x); err != nil {
 		return err
 	}
 	x.Attempts = store.AttemptNumber(x) + 1

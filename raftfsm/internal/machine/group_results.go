@@ -45,25 +45,44 @@ func (e *entry) keepAsLastResult(job *jobState, exec string, x *store.Execution)
 	earlier := keptBy(g)
 	g.State.LastEnd = e.now
 	g.LastResult = exec
-	if x.Status == store.Status_STATUS_SUCCEEDED && !e.beganUnderFormer(g, exec, x) {
+	if x.Status == store.Status_STATUS_SUCCEEDED && !e.belongsToFormer(g, exec, x) {
 		g.State.NewestSuccesses = e.withSuccess(g.State.NewestSuccesses, exec, func(string) {})
 	}
 	x.KeptForGroup = true
 	return e.releaseResults(job, slices.DeleteFunc(earlier, func(key string) bool { return slices.Contains(g.State.NewestSuccesses, key) }))
 }
 
-// beganUnderFormer reports whether an execution has begun under a schedule that was removed before its group got g.
-func (e *entry) beganUnderFormer(g *store.GroupSchedule, exec string, x *store.Execution) bool {
+// belongsToFormer reports whether an execution belongs to a schedule that was removed before its group got g. A run belongs
+// to the schedule whose payload it has, and an item to the one under which it was triggered, or else first assigned.
+func (e *entry) belongsToFormer(g *store.GroupSchedule, exec string, x *store.Execution) bool {
 	if store.IsGroupRun(x) {
-		return store.HasLeft(g, exec, x) && e.follows(successStaysWithItsSchedule)
+		return !store.IsRunOf(g, exec, x) && e.follows(successStaysWithItsSchedule)
 	}
-	return isItemOfFormer(g, x)
-}
-
-// isItemOfFormer reports whether an item was triggered, or else first assigned, under an earlier schedule than g.
-func isItemOfFormer(g *store.GroupSchedule, x *store.Execution) bool {
 	under := cmp.Or(x.TriggeredUnder, x.ScheduleCreatedAt)
 	return under != never && under != g.GetCreatedAt()
+}
+
+// passToNewSchedule gives a run that is being assigned to its group's new schedule, if it will get that one's payload. It
+// then works for the new account, and continues from its success.
+func (e *entry) passToNewSchedule(job *jobState, exec string, x *store.Execution) (err error) {
+	if !store.IsGroupRun(x) || !e.follows(successStaysWithItsSchedule) {
+		return nil
+	}
+	g := job.groupSchedules[x.Group]
+	if g == nil {
+		g, err = e.tx.GroupSchedule(job.id, x.Group) // loadGroupSchedule would have it written again
+	}
+	if !store.MustPassTo(g, exec, x) {
+		return err
+	}
+	if hasPreviousSuccessKey(x) {
+		if err := e.removeFromActiveIndex(job, exec, x); err != nil { // its entry pins the old success; the assignment lists it again
+			return err
+		}
+	}
+	x.ScheduleCreatedAt = g.CreatedAt
+	x.PreviousSuccessUpTo = cmp.Or(newestSuccessOn(g.State, x.Target), NoPreviousSuccess)
+	return nil
 }
 
 // scheduleOfTrigger returns Execution.TriggeredUnder for the item of a trigger.

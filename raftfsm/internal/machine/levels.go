@@ -266,7 +266,7 @@ const (
 
 // The rules of feature level 9.
 const (
-	// What has begun or was triggered under a removed schedule is no previous success for its group's next schedule.
+	// An execution gets and sets only the previous success of the schedule to which it belongs; see belongsToFormer.
 	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
 	// A job notes from when only its failures keep it paused, so that its return to the code can end that pause.
 	returnEndsSelfPause

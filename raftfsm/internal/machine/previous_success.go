@@ -90,7 +90,7 @@ func (e *entry) unlistRemovedSuccesses(job *jobState) error {
 
 // setPreviousSuccess stores in x where its handler finds the job's previous successful run. It does so only
 // at the first assignment, so that all attempts get the same answer.
-func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error) {
+func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) (err error) {
 	assignedBefore := wasAttempted(x) || x.PreviousSuccessUpTo != ""
 	if e.follows(redrivenFindsPreviousSuccess) {
 		assignedBefore = store.HasStarted(x) || x.PreviousSuccessUpTo != ""
@@ -103,7 +103,7 @@ func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error
 		if !store.IsGroupRun(x) && e.follows(successStaysWithItsSchedule) {
 			x.ScheduleCreatedAt = g.GetCreatedAt()
 		}
-		if isItemOfFormer(g, x) {
+		if e.belongsToFormer(g, exec, x) {
 			x.PreviousSuccessUpTo = NoPreviousSuccess
 		}
 		return err

@@ -2902,8 +2902,8 @@ type Execution struct {
 	RepeatsFailedSteps bool   `protobuf:"varint,280,opt,name=repeats_failed_steps,json=repeatsFailedSteps,proto3" json:"repeats_failed_steps,omitempty"` // its last redrive keeps no error of a step
 	ParentsDropped     bool   `protobuf:"varint,281,opt,name=parents_dropped,json=parentsDropped,proto3" json:"parents_dropped,omitempty"`               // it only counts the results that a paused follower has not kept
 	KeptResultBytes    uint32 `protobuf:"varint,282,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`          // what the parents that a pause has skipped at this level take in the store
-	ScheduleCreatedAt  int64  `protobuf:"varint,283,opt,name=schedule_created_at,json=scheduleCreatedAt,proto3" json:"schedule_created_at,omitempty"`    // of an item: that of its group's schedule at its first assignment; 0 = there was none
-	TriggeredUnder     int64  `protobuf:"varint,284,opt,name=triggered_under,json=triggeredUnder,proto3" json:"triggered_under,omitempty"`               // the same at its trigger
+	ScheduleCreatedAt  int64  `protobuf:"varint,283,opt,name=schedule_created_at,json=scheduleCreatedAt,proto3" json:"schedule_created_at,omitempty"`    // that of the schedule at an item's first assignment, or to which a run has passed; 0 = none
+	TriggeredUnder     int64  `protobuf:"varint,284,opt,name=triggered_under,json=triggeredUnder,proto3" json:"triggered_under,omitempty"`               // that of the schedule at an item's trigger
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
