@@ -50,6 +50,7 @@ var intended = []intention{
 	{level8, "a plain redrive repeats no step that a later one may have replaced, so a payout needs FailedSteps", redriveKeepsSteps},
 	{level8, "the attempt after a failure gets the edited payload, also with a stored step", failedRunTakesEdit},
 	{level8, "a new schedule starts without a previous success", newScheduleHasNoSuccess},
+	{upTo8, "unfinished work carries no previous success between a removed schedule and the next", unfinishedWorkSharesNoSuccess},
 	{upTo8, "a job that returns to the code has the due times of its absence as skipped, and runs none", absenceIsAPause},
 	{level8, "only failures after its return keep such a job paused", returnForgivesFailures},
 	{upTo8, "a paused follower keeps results for its Retention.Age, and then their number", keptResultsExpire},

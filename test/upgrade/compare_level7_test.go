@@ -69,7 +69,7 @@ func storedErrorKeepsType(c story.Case) {
 }
 
 func startedRunKeepsPayload(c story.Case) {
-	if c.Theme != story.Edits {
+	if c.Theme != story.Edits && c.Theme != story.Reconnects {
 		return
 	}
 	for was := range c.Runs() {

@@ -63,6 +63,9 @@ func payloadAt(c story.Case, group string, at time.Duration) (payload string) {
 }
 
 func newScheduleHasNoSuccess(c story.Case) {
+	if c.Theme != story.Subscriptions {
+		return
+	}
 	for _, left := range c.Events(story.Unschedule) {
 		var first *story.Call
 		hadSuccess := false
@@ -78,6 +81,23 @@ func newScheduleHasNoSuccess(c story.Case) {
 		if hadSuccess && first != nil {
 			first.Previous = story.None
 		}
+	}
+}
+
+func unfinishedWorkSharesNoSuccess(c story.Case) {
+	if c.Theme != story.Reconnects {
+		return
+	}
+	hasBegun := map[string]bool{}
+	for was := range c.Runs() {
+		i := slices.IndexFunc(was.Calls, func(call story.Call) bool { return call.Payload == story.SecondAccount })
+		if i >= 0 && !hasBegun[was.Group()] {
+			was.Calls[i].Previous = story.None
+			hasBegun[was.Group()] = true
+		}
+	}
+	for _, booked := range c.Events(story.Enqueue) {
+		c.Was.Runs[story.RunID(booked.Items[0].Name)].Calls[0].Previous = story.None
 	}
 }
 

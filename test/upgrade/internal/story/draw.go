@@ -20,6 +20,7 @@ const (
 	Keys          Theme = "keys"          // repeated, unique, replaced and canceled items
 	Edits         Theme = "edits"         // customers' schedules that change during a run
 	Subscriptions Theme = "subscriptions" // customers who sign up, rest, leave and return
+	Reconnects    Theme = "reconnects"    // customers who get a new schedule while work of the old one is unfinished
 	Failures      Theme = "failures"      // customers whose failures cause a pause
 	Switched      Theme = "switched"      // a job that leaves the code and returns
 	History       Theme = "history"       // failures and pauses under a Retention

@@ -10,6 +10,9 @@ import (
 // brief is so short that no event of a service falls into a call.
 const brief = 60 * time.Millisecond
 
+// SecondAccount is the payload of the schedule that a customer gets after Unschedule.
+const SecondAccount = "second account"
+
 var customers = []string{"ann", "bob", "eve"}
 
 // service draws a story with two deployments, of which one may be a kill. Its jobs share nothing, and most leave room
@@ -20,7 +23,7 @@ func (d *draft) service() {
 	d.outage(d.minute(31, 45)+20*time.Second, ends[0], pick(d, 0, 0, time.Minute, 15*time.Minute))
 	// Retention runs an hour after a start, and so only once. Otherwise one further record could change its batches.
 	d.outage(d.minute(80, 90)+20*time.Second, ends[1], pick(d, 0, 0, time.Minute, 15*time.Minute))
-	themes := []func(){d.queue, d.orders, d.orders, d.keys, d.edits, d.subscriptions, d.failures, d.switched, d.switched, d.history, d.followers}
+	themes := []func(){d.queue, d.orders, d.orders, d.keys, d.edits, d.subscriptions, d.failures, d.switched, d.switched, d.history, d.followers, d.reconnects}
 	for i, theme := range themes {
 		d.reseed(i + 1)
 		theme()
@@ -100,7 +103,7 @@ func (d *draft) subscriptions() {
 		switch d.IntN(4) {
 		case 0:
 			d.add(Event{At: from, Action: Unschedule, Group: customer})
-			d.add(Event{At: pick(d, from, until), Action: Schedule, Group: customer, Every: signUp.Every, Payload: "second account"})
+			d.add(Event{At: pick(d, from, until), Action: Schedule, Group: customer, Every: signUp.Every, Payload: SecondAccount})
 		case 1:
 			d.add(Event{At: d.minute(120, 150) - 5*time.Second, Action: Schedule, Group: customer, Every: 30 * time.Minute, StartsNow: d.oneIn(2), Payload: "other plan"})
 		default:
@@ -117,6 +120,23 @@ func (d *draft) subscriptions() {
 		repair = Repair // no release promises which due times of overlapping pauses share a record, and so an ID
 	}
 	d.add(Event{At: d.minute(175, 176), Action: repair})
+}
+
+// reconnects replaces each customer's schedule while its second run is under way, sleeps, polls or waits for a retry.
+func (d *draft) reconnects() {
+	retry := chronos.Retry{MaxAttempts: 2, Initial: 3 * time.Minute}
+	d.job(Plan{Theme: Reconnects, Work: pick(d, Plain, Flaky, Poll, Drip), Takes: 2 * time.Minute, Job: chronos.Job{Retry: retry}})
+	for _, customer := range customers[:2] {
+		e := Event{At: d.minute(115, 120), Action: Schedule, Group: customer, Every: 20 * time.Minute, Payload: "first account"}
+		d.add(e)
+		if d.oneIn(2) {
+			d.add(Event{At: d.minute(130, 135), Action: Enqueue, Items: []Item{{Name: "reminder of " + customer, Group: customer, Delay: 18 * time.Minute}}})
+		}
+		e.At = d.minute(140, 142)
+		e.Payload = SecondAccount
+		d.add(Event{At: e.At, Action: Unschedule, Group: customer})
+		d.add(e)
+	}
 }
 
 func (d *draft) failures() {
