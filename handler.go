@@ -194,7 +194,7 @@ func (c *handlerCall) payload() ([]byte, error) {
 			return c.node.commit(c.ctx, commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: edited}})
 		})
 		return bytes.Clone(edited.Payload), err
-	case allowance.ClaimOf(c.attempt) == nil: // it has not loaded a copy of its own
+	case c.shared.Exists():
 		return bytes.Clone(c.attempt.Payload), nil
 	}
 	return c.attempt.Payload, nil
@@ -394,8 +394,8 @@ type Success struct {
 // a job that runs on every node, the successes on the same node count. In a job whose groups have or had
 // schedules, each group gets its own newest success or none. Retention keeps that only while the group has a schedule.
 // A group's new schedule starts with none, also after Unschedule; an edit keeps it. A run of the old schedule that goes on
-// with the new one's payload, as a retry without a stored step does, counts as a run of the new one. Trigger a new account's
-// first item after Schedule: in a group without a schedule, an item gets any earlier success.
+// with the new one's payload, as a retry without a stored step does, gets and sets the new one's success. Trigger a new
+// account's first item after Schedule: in a group without a schedule, an item gets any earlier success.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {

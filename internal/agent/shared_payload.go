@@ -2,7 +2,6 @@ package agent
 
 import (
 	"bytes"
-	"hash/maphash"
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -15,34 +14,27 @@ import (
 // checkpoint, the execution gets a copy, so that all its steps work on the same payload.
 type SharedPayload struct {
 	attempt *dispatch.Attempt // nil if there is nothing to keep
-	sum     uint64
 	isKept  atomic.Bool
 }
-
-var payloadSeed = maphash.MakeSeed()
 
 // Watch notes the payload of an attempt whose handler has not begun.
 func (p *SharedPayload) Watch(at *dispatch.Attempt) {
 	if claim := allowance.ClaimOf(at); claim == nil || !claim.IsOwn {
 		p.attempt = at
-		p.sum = maphash.Bytes(payloadSeed, at.Payload)
 	}
 }
 
+// Exists reports whether the attempt has a shared payload. Its handler then needs a copy to write into, because after an
+// edit only the attempt still has the original.
+func (p *SharedPayload) Exists() bool { return p.attempt != nil }
+
 // Command returns the command that has to precede a checkpoint at a feature level, nil if none has to.
 func (p *SharedPayload) Command(level uint32) *raftfsm.Command {
-	if p.attempt == nil || p.isKept.Load() || level < raftfsm.Level8 {
+	if !p.Exists() || p.isKept.Load() || level < raftfsm.Level8 {
 		return nil
 	}
-	payload := p.attempt.Payload
-	if maphash.Bytes(payloadSeed, payload) != p.sum { // a handler may write into a payload that its claim has loaded
-		var err error
-		if payload, err = allowance.ClaimOf(p.attempt).Load(); err != nil {
-			return nil
-		}
-	}
 	job, exec, _ := store.SplitID(p.attempt.ID)
-	body := &raftfsm.KeepPayload{Job: job, Execution: exec, Token: p.attempt.Token, Payload: payload}
+	body := &raftfsm.KeepPayload{Job: job, Execution: exec, Token: p.attempt.Token, Payload: p.attempt.Payload}
 	return &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: body}}
 }
 

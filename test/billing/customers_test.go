@@ -222,6 +222,24 @@ func TestRunBelongsToTheScheduleOfItsPayload(t *testing.T) {
 	}
 }
 
+// A handler may write into its payload, as to wipe a token. The run keeps the one with which it has started.
+func TestWipedPayloadNeverMixesTwoAccounts(t *testing.T) {
+	var calls cursorLog
+	sync := func(ctx context.Context, x chronos.Execution) error {
+		calls.note(ctx, x)
+		clear(x.Payload)
+		time.Sleep(2 * time.Minute)
+		return chronos.Sleep(ctx, "rest", time.Minute)
+	}
+	inShop(t, chronos.Job{}, sync, func(s shop) {
+		s.of("ada").schedule(hourly, "a")
+		s.AdvanceTo("02:01:00")
+		s.reconnect("b")
+		s.AdvanceTo("03:10:00")
+		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: a1: a2:a1 a2:a1 b3: b3:"))
+	})
+}
+
 // A node reads the payload only when the attempt has its memory, which another job holds here.
 func TestAssignedRetryNeverMixesTwoAccounts(t *testing.T) {
 	rig.PassesDays(t)
