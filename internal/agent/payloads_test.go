@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -39,5 +40,30 @@ func TestPayloadAfterAChange(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestScheduleAfterAChange(t *testing.T) {
+	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = st.Close() })
+	former, ofOtherRecord, erased, present := store.ScheduledKey(10, 2), store.ScheduledKey(10, 1), store.ScheduledKey(5, 2), store.ScheduledKey(20, 2)
+	tx := st.Begin()
+	tx.Applied().Level = raftfsm.Level9
+	err = errors.Join(
+		tx.PutGroupSchedule("j", "g", &store.GroupSchedule{State: &store.Schedule{Generation: 2}, LeftAfter: 10}),
+		tx.PutExecution("j", former, &store.Execution{Group: "g", Due: 10}),
+		tx.PutExecution("j", ofOtherRecord, &store.Execution{Group: "g", Due: 10}), // it never reads that record's payload
+		tx.PutExecution("j", present, &store.Execution{Group: "g", Due: 20}), tx.Commit())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for exec, want := range map[string]error{former: errOutdated, ofOtherRecord: nil, erased: nil, present: nil} {
+		retry := &dispatch.Attempt{ID: store.JoinID("j", exec), Number: 2}
+		if err := st.View(func(r *store.Reader) error { return checkSchedule(r, retry) }); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", exec, err, want)
+		}
 	}
 }
