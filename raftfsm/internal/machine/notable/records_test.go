@@ -54,3 +54,18 @@ func TestBrokenListIsPassedOver(t *testing.T) {
 	f.note(cancel("ada", "j"))
 	f.want(effect, "2 [j]")
 }
+
+// Each kind numbers its own records, so only the log orders those of one instant across kinds.
+func TestRecordsOfOneInstantSortAsTheLog(t *testing.T) {
+	f := newFixture(t)
+	f.note(cancel("ada", "j"), cancel("bob", "j"))
+	f.endEntry()
+	f.note(pauseGroup("eve", "", "g"))
+	ids := map[string]store.NotableID{}
+	for _, n := range f.records() {
+		ids[n.Actor] = store.NotableIDOf(n)
+	}
+	if len(ids) != 3 || ids["ada"] >= ids["bob"] || ids["bob"] >= ids["eve"] {
+		t.Errorf("the IDs are %x, want them in the order ada, bob, eve", ids)
+	}
+}
