@@ -194,7 +194,7 @@ func (c *handlerCall) payload() ([]byte, error) {
 			return c.node.commit(c.ctx, commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: edited}})
 		})
 		return bytes.Clone(edited.Payload), err
-	case c.shared.Exists():
+	case c.shared.NeedsCopy():
 		return bytes.Clone(c.attempt.Payload), nil
 	}
 	return c.attempt.Payload, nil

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"hash/maphash"
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -14,28 +15,48 @@ import (
 // checkpoint, the execution gets a copy, so that all its steps work on the same payload.
 type SharedPayload struct {
 	attempt *dispatch.Attempt // nil if there is nothing to keep
+	sum     uint64
 	isKept  atomic.Bool
 }
+
+var payloadSeed = maphash.MakeSeed()
 
 // Watch notes the payload of an attempt whose handler has not begun.
 func (p *SharedPayload) Watch(at *dispatch.Attempt) {
 	if claim := allowance.ClaimOf(at); claim == nil || !claim.IsOwn {
 		p.attempt = at
+		p.sum = maphash.Bytes(payloadSeed, at.Payload)
 	}
 }
 
-// Exists reports whether the attempt has a shared payload. Its handler then needs a copy to write into, because after an
-// edit only the attempt still has the original.
-func (p *SharedPayload) Exists() bool { return p.attempt != nil }
+// NeedsCopy reports whether the handler, which may write into its payload, must get a copy of the attempt's. A large
+// payload is loaded for this attempt alone, and its claim has no room for another copy.
+func (p *SharedPayload) NeedsCopy() bool {
+	return p.attempt != nil && len(p.attempt.Payload) <= allowance.Small
+}
 
 // Command returns the command that has to precede a checkpoint at a feature level, nil if none has to.
 func (p *SharedPayload) Command(level uint32) *raftfsm.Command {
-	if !p.Exists() || p.isKept.Load() || level < raftfsm.Level8 {
+	if p.attempt == nil || p.isKept.Load() || level < raftfsm.Level8 {
+		return nil
+	}
+	payload, ok := p.original()
+	if !ok {
 		return nil
 	}
 	job, exec, _ := store.SplitID(p.attempt.ID)
-	body := &raftfsm.KeepPayload{Job: job, Execution: exec, Token: p.attempt.Token, Payload: p.attempt.Payload}
+	body := &raftfsm.KeepPayload{Job: job, Execution: exec, Token: p.attempt.Token, Payload: payload}
 	return &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: body}}
+}
+
+// original returns the payload with which the attempt has started. That is gone if the handler has written into it, and an
+// edit has replaced the stored one. Keeping the edited one would pair it with the previous success of the old schedule.
+func (p *SharedPayload) original() (payload []byte, ok bool) {
+	if maphash.Bytes(payloadSeed, p.attempt.Payload) == p.sum {
+		return p.attempt.Payload, true
+	}
+	payload, err := allowance.ClaimOf(p.attempt).Load()
+	return payload, err == nil && maphash.Bytes(payloadSeed, payload) == p.sum
 }
 
 // NoteKept notes that the command is committed.

@@ -222,22 +222,34 @@ func TestRunBelongsToTheScheduleOfItsPayload(t *testing.T) {
 	}
 }
 
-// A handler may write into its payload, as to wipe a token. The run keeps the one with which it has started.
+// A handler may write into its payload, as to wipe a token. The run of 02:00 stores its sleep at 02:02.
 func TestWipedPayloadNeverMixesTwoAccounts(t *testing.T) {
-	var calls cursorLog
-	sync := func(ctx context.Context, x chronos.Execution) error {
-		calls.note(ctx, x)
-		clear(x.Payload)
-		time.Sleep(2 * time.Minute)
-		return chronos.Sleep(ctx, "rest", time.Minute)
+	for name, c := range map[string]struct {
+		size           int
+		editedAt, want string
+	}{
+		"small, edited before the step": {512, "02:01:00", "a1: a1: a2:a1 a2:a1 b3: b3:"},
+		"large, edited after the step":  {513, "02:02:30", "a1: a1: a2:a1 a2:a1 b3: b3:"},
+		"large, edited before the step": {513, "02:01:00", "a1: a1: a2:a1 b2: b3:b2 b3:b2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var calls cursorLog
+			sync := func(ctx context.Context, x chronos.Execution) error {
+				x.Payload = x.Payload[:1]
+				calls.note(ctx, x)
+				clear(x.Payload)
+				time.Sleep(2 * time.Minute)
+				return chronos.Sleep(ctx, "rest", time.Minute)
+			}
+			inShop(t, chronos.Job{}, sync, func(s shop) {
+				s.of("ada").schedule(hourly, strings.Repeat("a", c.size))
+				s.AdvanceTo(c.editedAt)
+				s.reconnect("b")
+				s.AdvanceTo("03:10:00")
+				rig.WantSame(s.T, "calls", []string(calls), strings.Fields(c.want))
+			})
+		})
 	}
-	inShop(t, chronos.Job{}, sync, func(s shop) {
-		s.of("ada").schedule(hourly, "a")
-		s.AdvanceTo("02:01:00")
-		s.reconnect("b")
-		s.AdvanceTo("03:10:00")
-		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: a1: a2:a1 a2:a1 b3: b3:"))
-	})
 }
 
 // A node reads the payload only when the attempt has its memory, which another job holds here.
