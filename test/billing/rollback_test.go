@@ -317,3 +317,17 @@ func TestFinishedJobBeginsAnotherSchedule(t *testing.T) {
 		p.wantSuccesses(2)
 	})
 }
+
+// An absence counts as a pause only for the job's own schedule, so the finding of a follower does not name it.
+func TestRollbackKeepsTheResultsOfAPausedFollower(t *testing.T) {
+	inProgram(t, chronos.Job{Follow: chronos.Follow{Job: "other"}}, rig.Succeed, func(p *program) {
+		p.Must(p.Pause(p.Ctx, "job", ""))
+		p.MustTrigger("other", chronos.TriggerRequest{})
+		pass(time.Minute)
+		p.rollBack(5 * time.Minute)
+		p.Must(p.Resume(p.Ctx, "job"))
+		p.wantOwed("1 result during a pause,")
+		p.wantRedriven(neverRan, 1)
+		p.wantSuccesses(1)
+	})
+}
