@@ -4,6 +4,8 @@
 GO  ?= go
 BIN := $(CURDIR)/bin
 LINTER ?= $(BIN)/golangci-lint
+# The cache has absolute paths. With those of a removed checkout, the linter misses its exceptions and fails.
+export GOLANGCI_LINT_CACHE ?= $(BIN)/.lint-cache
 export PATH := $(BIN):$(PATH)
 export GORACE := suppressions=$(CURDIR)/.ci/known-races $(GORACE)
 
