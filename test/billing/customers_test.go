@@ -222,7 +222,8 @@ func TestRunBelongsToTheScheduleOfItsPayload(t *testing.T) {
 	}
 }
 
-// A handler may write into its payload, as to wipe a token. The run of 02:00 stores its sleep at 02:02.
+// A handler may write into its payload, for example to wipe a token. The run of 02:00 stores its sleep at 02:02. If no
+// copy of its payload is left by then, it goes on with the new account, and must not get the old one's success.
 func TestWipedPayloadNeverMixesTwoAccounts(t *testing.T) {
 	for name, c := range map[string]struct {
 		size           int
@@ -250,6 +251,24 @@ func TestWipedPayloadNeverMixesTwoAccounts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Unlike a customer's schedule, a job has versions, so an edit leaves a copy of even a large payload.
+func TestWipedPayloadOfAJobOutlastsAnEdit(t *testing.T) {
+	var got []string
+	wipe := func(ctx context.Context, x chronos.Execution) error {
+		got = append(got, string(x.Payload[:1]))
+		clear(x.Payload)
+		time.Sleep(2 * time.Minute)
+		return chronos.Sleep(ctx, "rest", time.Minute)
+	}
+	inShop(t, chronos.Job{}, wipe, func(s shop) {
+		s.schedule(hourly, strings.Repeat("a", 513))
+		s.AdvanceTo("01:01:00")
+		s.schedule(hourly, "b")
+		s.AdvanceTo("02:10:00")
+		rig.WantSame(s.T, "payloads", got, strings.Fields("a a b b"))
+	})
 }
 
 // A node reads the payload only when the attempt has its memory, which another job holds here.
