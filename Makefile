@@ -4,7 +4,7 @@
 GO  ?= go
 BIN := $(CURDIR)/bin
 LINTER ?= $(BIN)/golangci-lint
-# The cache has absolute paths. With those of a removed checkout, the linter misses its exceptions and fails.
+# One cache for each checkout: it stores absolute paths, and lint fails on those of a checkout that is gone.
 export GOLANGCI_LINT_CACHE ?= $(BIN)/.lint-cache
 export PATH := $(BIN):$(PATH)
 export GORACE := suppressions=$(CURDIR)/.ci/known-races $(GORACE)

@@ -393,8 +393,8 @@ type Success struct {
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
 // a job that runs on every node, the successes on the same node count. In a job whose groups have or had
 // schedules, each group gets its own newest success or none. Retention keeps that only while the group has a schedule.
-// A group's new schedule starts with none, also after Unschedule; an edit keeps it. A run of the old schedule that goes on
-// with the new one's payload, as a retry without a stored step does, gets and sets the new one's success. Trigger a new
+// A group's new schedule starts with none, also after Unschedule; an edit keeps it. A retry without a stored step takes a new
+// schedule's payload and success; only then do two attempts get different successes. Trigger a new
 // account's first item after Schedule: in a group without a schedule, an item gets any earlier success.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
