@@ -189,7 +189,7 @@ func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 		if err := e.commitAll(ctx, found.commands); err != nil || len(found.liveJobs) == 0 {
 			return err
 		}
-		if err := e.awaitLastCalls(ctx, found); err != nil {
+		if err := e.s.awaitLastCalls(ctx, found.runsElsewhere); err != nil {
 			return err
 		}
 	}
@@ -251,19 +251,19 @@ func (e *erasure) list(ctx context.Context, q Query) (erasureList, error) {
 	return found, nil
 }
 
-// lastCallsTime is how long an erasure waits for the calls of handlers on other nodes.
+// lastCallsTime is how long Erase and EndGroup wait for the calls of handlers on other nodes.
 const lastCallsTime = 500 * time.Millisecond
 
-// awaitLastCalls waits for the calls that erased handlers have under way. The state machine cannot refuse those that
+// awaitLastCalls waits for the calls that stopped handlers have under way. The state machine cannot refuse those that
 // name no sender: calls with another context, and all calls below feature level 7.
-func (e *erasure) awaitLastCalls(ctx context.Context, erased erasureList) error {
-	if erased.runsElsewhere && e.s.commits.Clustered {
+func (s *Scheduler) awaitLastCalls(ctx context.Context, ranElsewhere bool) error {
+	if ranElsewhere && s.commits.Clustered {
 		select {
 		case <-time.After(lastCallsTime):
 		case <-ctx.Done():
 		}
 	}
-	return e.s.commits.Sync(ctx)
+	return s.commits.Sync(ctx)
 }
 
 // pauseGroup pauses the group in some jobs, until removeGroupPauses.

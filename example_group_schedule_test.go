@@ -168,3 +168,32 @@ func ExampleScheduler_Schedules() {
 	}
 	// Output: customer/2 <nil>
 }
+
+func ExampleTypedJob_EndGroup() {
+	ctx := context.Background()
+	s, digest := withDigests(ctx)
+	defer s.Close()
+
+	if err := digest.EndGroup(ctx, "customer/1"); err != nil { // the customer leaves
+		panic(err)
+	}
+	_, err := digest.ScheduleOf(ctx, "customer/1")
+	fmt.Println(errors.Is(err, chronos.ErrNotFound))
+	// Output: true
+}
+
+func ExampleScheduler_EndGroup() {
+	ctx := context.Background()
+	s, _ := withDigests(ctx)
+	defer s.Close()
+	if err := s.PauseGroup(ctx, "digest", "customer/1", "holiday"); err != nil {
+		panic(err)
+	}
+
+	if err := s.EndGroup(ctx, "digest", "customer/1"); err != nil {
+		panic(err)
+	}
+	job, err := s.Get(ctx, "digest")
+	fmt.Println(job.State.Schedules, job.State.PausedGroups, err)
+	// Output: 1 0 <nil>
+}

@@ -69,7 +69,7 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 
 // CancelGroup cancels each execution of a group that is unfinished when the call begins, as [Scheduler.Cancel] does. It
 // returns how many it has canceled or asked to end, also with an error. It refuses an empty name. A paused group stays
-// paused, and its schedule goes on (see [Scheduler.Unschedule]).
+// paused, and its schedule goes on (see [Scheduler.EndGroup]).
 //
 // Because such calls are routine, [Scheduler.NotableChanges] lists them only if ctx comes from [WithActor] or
 // [WithNote].
@@ -79,14 +79,20 @@ func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, er
 		return 0, err
 	}
 	q := Query{Job: job, Group: group}
-	if c.Actor != "" || c.Note != "" {
-		c.PartOf = q.notable(c, store.NotableKind_NOTABLE_CANCELED)
-	}
+	c.PartOf = q.notableUnlessRoutine(c, store.NotableKind_NOTABLE_CANCELED)
 	n, err := s.cancelSelected(ctx, c, q)
 	if n == 0 && err == nil { // a mistyped job must not look like an empty group
 		_, err = s.Get(ctx, job)
 	}
 	return n, err
+}
+
+// notableUnlessRoutine is notable for a call with an actor or a note, and otherwise returns nil.
+func (q Query) notableUnlessRoutine(c *commit.Call, kind store.NotableKind) *store.Notable {
+	if c.Actor == "" && c.Note == "" {
+		return nil
+	}
+	return q.notable(c, kind)
 }
 
 // PausedGroup describes the pause of a group.

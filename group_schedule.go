@@ -73,9 +73,8 @@ func (s *Scheduler) ScheduleAll(ctx context.Context, job string, schedules []Gro
 }
 
 // Unschedule removes the schedule of a group, if it has one, and cancels its due times that have not started. A run
-// that has started continues, also with its retries, and the group's items stay: to end those too, call
-// [Scheduler.CancelGroup] afterwards. The group's pause stays. Redrive still takes a run that has failed, but RedriveAll
-// does not.
+// that has started continues, also with its retries, and the group's items and its pause stay. Redrive still takes a run
+// that has failed, but RedriveAll does not. For a customer who leaves, call [Scheduler.EndGroup].
 func (s *Scheduler) Unschedule(ctx context.Context, job, group string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {
@@ -151,7 +150,7 @@ func (j *TypedJob[T]) ScheduleAll(ctx context.Context, schedules []GroupSchedule
 	return changed, err
 }
 
-// Unschedule is [Scheduler.Unschedule] for this job. Retries and items go on, unless you then call [TypedJob.Cancel].
+// Unschedule is [Scheduler.Unschedule] for this job. Retries and items go on; [TypedJob.EndGroup] ends those, too.
 func (j *TypedJob[T]) Unschedule(ctx context.Context, group string) error {
 	return j.s.triggerDefined(ctx, j.defined, func() (bool, error) {
 		err := j.s.Unschedule(ctx, j.defined.job.ID, group)

@@ -41,6 +41,11 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	if err != nil {
 		return 0, err
 	}
+	return s.cancelFound(ctx, c, q, found)
+}
+
+// cancelFound cancels the executions that a query has selected, and returns how many.
+func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, found []selectedExecution) (int, error) {
 	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
@@ -170,19 +175,29 @@ func (s *Scheduler) DismissAll(ctx context.Context, q Query) (int, error) {
 	}
 	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool))
 	due := period(q.From, q.To)
-	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) {
-		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool {
-			return one == store.Status_STATUS_SUCCEEDED || one == store.Status_STATUS_CANCELED || one == store.Status_STATUS_TERMINATED
-		})}
-	}, func(x *store.Execution) bool {
+	found, err := s.selectExecutions(ctx, c, q, keepDismissible, func(x *store.Execution) bool {
 		return !q.NeverRan || (due.Has(x.Due) && due.Has(max(x.Due, x.RangeTo)))
 	})
 	if err != nil {
 		return 0, err
 	}
-	defer s.unrepaired.forget()
 	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_DISMISSED)
-	return s.changeExecutions(ctx, c, append(found, inRow...), commit.Need{Level: raftfsm.Level7, Field: "DismissAll"}, func(x selectedExecution) *raftfsm.Command {
+	return s.dismissFound(ctx, c, append(found, inRow...))
+}
+
+// keepDismissible narrows statuses to those of failures, and of work that never ran.
+func keepDismissible(status *ledger.Statuses) {
+	*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, needsNoDismissal)}
+}
+
+func needsNoDismissal(final store.Status) bool {
+	return final == store.Status_STATUS_SUCCEEDED || final == store.Status_STATUS_CANCELED || final == store.Status_STATUS_TERMINATED
+}
+
+// dismissFound dismisses selected executions, and returns how many.
+func (s *Scheduler) dismissFound(ctx context.Context, c *commit.Call, found []selectedExecution) (int, error) {
+	defer s.unrepaired.forget()
+	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level7, Field: "DismissAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Dismiss{Dismiss: &raftfsm.Dismiss{Job: x.job, Execution: x.exec, EndedAt: x.endedAt}}}
 	})
 }

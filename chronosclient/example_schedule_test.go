@@ -113,3 +113,20 @@ func ExampleTypedJob_Schedules() {
 	}
 	// Output: customer/ann Monday <nil>
 }
+
+func ExampleClient_EndGroup() {
+	c, stop := connect()
+	defer stop()
+	ctx := context.Background()
+	fmt.Println(c.EndGroup(ctx, "digest", "customer/ann"))
+	// Output: <nil>
+}
+
+func ExampleTypedJob_EndGroup() {
+	c, stop := connect()
+	defer stop()
+	ctx := context.Background()
+	digest := chronosclient.For[Digest](c, "digest")
+	fmt.Println(digest.EndGroup(ctx, "customer/ann"))
+	// Output: <nil>
+}

@@ -39,6 +39,7 @@ func workers() *httptest.Server {
 	answer("GET /api/v1/jobs/digest:schedules", 200, `{"items": [`+scheduleOfAnn+`]}`)
 	answer("POST /api/v1/jobs/digest:schedule-all", 200, `{"changed": 1}`)
 	answer("POST /api/v1/jobs/digest:unschedule", 204, "")
+	answer("POST /api/v1/jobs/digest:end-group", 204, "")
 	return httptest.NewServer(mux)
 }
 

@@ -3,6 +3,7 @@ package chronosclient
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"time"
@@ -33,6 +34,22 @@ func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error
 		return 0, err
 	}
 	return *changed.Count, nil
+}
+
+// EndGroup ends all that a job does for a group, such as a customer who leaves. It removes the group's schedule, cancels
+// its unfinished executions, dismisses its failures and owed work, and ends its pause. History and keys stay. After an
+// error, call it again. It refuses an empty name, and needs the actions cancel, redrive and resume.
+func (c *Client) EndGroup(ctx context.Context, job, group string) error {
+	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
+		return err
+	}
+	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
+	return c.newCall().changeSchedules(ctx, jobPath(job)+":end-group", body, http.StatusNoContent, nil)
+}
+
+// EndGroup is [Client.EndGroup] for this job.
+func (j *TypedJob[T]) EndGroup(ctx context.Context, group string) error {
+	return j.client.EndGroup(ctx, j.id, group)
 }
 
 // countJSON is the answer to a request that changes many executions.

@@ -88,7 +88,7 @@ func (c *Client) ScheduleAll(ctx context.Context, job string, schedules []GroupS
 }
 
 // Unschedule removes the schedule of a group, if it has one, and cancels its due times that have not started. It needs
-// the action cancel.
+// the action cancel. For a customer who leaves, call [Client.EndGroup].
 func (c *Client) Unschedule(ctx context.Context, job, group string) error {
 	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
 		return err
@@ -197,7 +197,7 @@ func withPayload[From, To any](g GroupSchedule[From], payload To) GroupSchedule[
 func (c *call) changeSchedules(ctx context.Context, path string, body []byte, status int, out any) error {
 	err := c.do(ctx, request{method: http.MethodPost, path: path, body: body, status: status}, out)
 	if refusal(err, http.StatusMethodNotAllowed) != nil { // such a server takes the action for a part of the ID
-		return c.fail(invalid("call", "the server has no route for the schedules of groups; upgrade all nodes, or check Config.URL"), nil)
+		return c.fail(invalid("call", "the server has no route for this call; upgrade all nodes, or check Config.URL"), nil)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ const (
 	ActionRollback  Action = "rollback"
 	ActionTrigger   Action = "trigger" // also sets the schedule of a group
 	ActionBackfill  Action = "backfill"
-	ActionCancel    Action = "cancel" // also removes the schedule of a group
+	ActionCancel    Action = "cancel" // also removes the schedule of a group; with redrive and resume, ends a group
 	ActionTerminate Action = "terminate"
 	ActionRedrive   Action = "redrive" // also ends the delay of a retry, and dismisses failures
 	ActionBackup    Action = "backup"  // only with Config.AllowBackup

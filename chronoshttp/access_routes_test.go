@@ -58,6 +58,7 @@ var aimedBodies = map[string][]string{
 	"rescheduleGroup":  {`{"group": "g", "schedule": "@weekly"}`},
 	"scheduleAll":      {`{"schedules": [{"group": "g", "schedule": "@yearly"}]}`},
 	"unscheduleGroup":  {`{"group": "g"}`},
+	"endGroup":         {`{"group": "g"}`},
 	"skipRun":          {`{"due": "2001-01-01T00:00:00Z"}`},
 	"triggerJob":       {`{"key": "k"}`, `{"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}`, `{"overlap": "terminate_other"}`},
 	"triggerAll":       {`{"triggers": [{"key": "k"}, {"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}]}`},

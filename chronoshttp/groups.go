@@ -44,6 +44,23 @@ func cancelGroup(c *call) error {
 	return c.send(changedJSON{Count: n})
 }
 
+// endGroup needs the actions of all its parts, whatever the group has. So a missing right shows at the first customer.
+func endGroup(c *call) error {
+	var body groupJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	for _, action := range []Action{ActionRedrive, ActionResume} {
+		if err := c.require(Access{Action: action, Job: c.id}); err != nil {
+			return err
+		}
+	}
+	if err := c.once(func() error { return c.sched().EndGroup(c.ctx, c.id, body.Group) }); err != nil {
+		return err
+	}
+	return c.done()
+}
+
 // pausedGroupJSON describes the pause of a group.
 type pausedGroupJSON struct {
 	Group     string         `json:"group" doc:"its name"`

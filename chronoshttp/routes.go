@@ -168,6 +168,12 @@ var groupRoutes = []route{
 		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
 		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup, query: []param{paramNote},
 	},
+	{
+		method: "POST", path: base + "/jobs/{id}:end-group", action: ActionCancel, name: "endGroup", status: http.StatusNoContent, run: endGroup,
+		doc: "End a group, such as a customer who leaves: remove its schedule, cancel its unfinished executions, dismiss its failures and owed work, and end its pause. " +
+			"History and keys stay. It also needs the actions redrive and resume. After an error, repeat it",
+		body: groupJSON{}, query: []param{paramNote}, header: []param{headerRequestID},
+	},
 }
 
 var versionRoutes = []route{

@@ -78,12 +78,12 @@ func (o OfJob) Remove(ctx context.Context, c *commit.Call, group string) error {
 	if err := c.MakeCurrent(ctx); err != nil {
 		return err
 	}
-	_, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return o.removeCommand(group) }})
+	_, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return o.RemoveCommand(group) }})
 	return err
 }
 
-// removeCommand returns nil if the group has no schedule, so it needs no feature level.
-func (o OfJob) removeCommand(group string) (cmd *raftfsm.Command, err error) {
+// RemoveCommand returns nil if the group has no schedule, so it needs no feature level.
+func (o OfJob) RemoveCommand(group string) (cmd *raftfsm.Command, err error) {
 	err = o.Log.View(func(r *store.Reader) error {
 		now := o.Log.Now()
 		s, err := planner.ReadGroupSeries(r, o.Job, group, now.UnixNano())

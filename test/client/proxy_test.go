@@ -150,6 +150,14 @@ var repeatedCalls = map[string]func(p proxied){
 		equal(p.T, "error", p.c.Unschedule(p.ctx, p.name, p.name), nil)
 		must(p.c.ScheduleOf(p.ctx, p.name, p.name))
 	},
+	"end-before-a-return": func(p proxied) {
+		p.putTheirs()
+		p.book(false)
+		p.repeat(true, func() { must(p.s.Schedule(p.ctx, p.name, p.name, chronos.Cron("@yearly"), nil)) })
+		equal(p.T, "error", p.c.EndGroup(p.ctx, p.name, p.name), nil)
+		p.wantPending(0)
+		must(p.c.ScheduleOf(p.ctx, p.name, p.name))
+	},
 	"cancel-before-a-trigger": func(p proxied) {
 		p.putTheirs()
 		for _, served := range []bool{true, false} {

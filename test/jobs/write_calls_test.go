@@ -78,6 +78,11 @@ var writeCalls = []writeCall{
 		prepare: func(f *fixture) { f.must(errOf(f.Schedule(f.ctx, f.id("job"), "a", chronos.At(nextWeek), nil))) },
 		call:    func(ctx context.Context, f *fixture) error { return f.Unschedule(ctx, f.id("job"), "a") },
 	},
+	{
+		name: "EndGroup", level: raftfsm.Level7,
+		prepare: func(f *fixture) { f.must(errOf(f.Schedule(f.ctx, f.id("job"), "a", chronos.At(nextWeek), nil))) },
+		call:    func(ctx context.Context, f *fixture) error { return f.EndGroup(ctx, f.id("job"), "a") },
+	},
 	{name: "Rollback", call: func(ctx context.Context, f *fixture) error { return errOf(f.Rollback(ctx, f.id("job"), 1)) }},
 	{name: "Delete", call: func(ctx context.Context, f *fixture) error { return f.Delete(ctx, f.id("job")) }},
 	{

@@ -1,0 +1,233 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+var billing = chronos.Job{Parallel: 2, Misfire: chronos.MisfireAll, Overlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 2}}
+
+func declineCard(context.Context, chronos.Execution) error {
+	return chronos.RetryAfter(10*time.Second, rig.ErrBoom)
+}
+
+// runIntoDebt gives group a an owed bill, a failed bill, a failed item, a retry with an item behind it, and a reminder.
+func (r customers) runIntoDebt() {
+	r.schedule(eachMinute, "a")
+	r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Key: "first"})
+	r.AdvanceTo("00:01:30")
+	r.Must(r.Pause(r.Ctx, "job", ""))
+	r.AdvanceTo("00:02:30")
+	r.Must(r.Resume(r.Ctx, "job"))
+	r.AdvanceTo("00:03:01")
+	r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+	r.MustTrigger("job", chronos.TriggerRequest{Group: "a", At: rig.At("00:04:00")})
+	r.ForgetCalls()
+}
+
+// wantNothingToRepair makes the bulk repairs, and fails if they find work or the handler is called in the next minutes.
+func (r customers) wantNothingToRepair() {
+	r.T.Helper()
+	for _, q := range []chronos.Query{{Job: "job", Stage: chronos.StageFailed}, {Job: "job", NeverRan: true}} {
+		if n, err := r.RedriveAll(r.Ctx, q); n != 0 || err != nil {
+			r.T.Errorf("RedriveAll(%+v) = %d, %v", q, n, err)
+		}
+	}
+	time.Sleep(2 * time.Minute)
+	r.wantCalls()
+	if found, err := r.Findings(r.Ctx); len(found) > 0 || err != nil {
+		r.T.Errorf("findings: %+v, %v", found, err)
+	}
+}
+
+func (r customers) wantEnded() {
+	r.T.Helper()
+	r.wantNothingToRepair()
+	rig.WantError(r.T, errOf(r.ScheduleOf(r.Ctx, "job", "a")), chronos.ErrNotFound)
+	for pause := range r.PausedGroups(r.Ctx, "job") {
+		r.T.Errorf("a pause stays: %+v", pause)
+	}
+}
+
+func TestEndGroupLeavesHistoryAndKeys(t *testing.T) {
+	withCustomers(t, billing, declineCard, func(r customers) {
+		r.runIntoDebt()
+		other := r.MustTrigger("job", chronos.TriggerRequest{Group: "a/b", At: rig.At("01:00:00")})
+		rig.WantField(r.T, r.EndGroup(r.Ctx, "job", ""), "group")
+		rig.WantError(r.T, r.EndGroup(r.Ctx, "absent", "a"), chronos.ErrNotFound)
+		r.Must(r.EndGroup(r.Ctx, "job", "a"))
+		r.wantEnded()
+		var got []string
+		for x, err := range r.Executions(r.Ctx, chronos.Query{Job: "job", Group: "a"}) {
+			r.Must(err)
+			got = append(got, fmt.Sprint(x.Status, " ", x.Dismissed))
+		}
+		rig.WantSame(r.T, "history", got, []string{"canceled false", "canceled false", "canceled false", "skipped true", "failed true", "failed true"})
+		if !r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Key: "first"}).Duplicate {
+			r.T.Error("the key is gone")
+		}
+		if x := r.MustExecution(other.ID); x.Status != chronos.StatusPending {
+			r.T.Errorf("the item of another group is %s", x.Status)
+		}
+	})
+}
+
+func TestEndGroupWithoutSchedule(t *testing.T) {
+	fail := func(r customers) { r.MustTrigger("job", chronos.TriggerRequest{Group: "a"}) }
+	for name, prepare := range map[string]func(customers){
+		"failure": fail,
+		"pause":   func(r customers) { r.Must(r.PauseGroup(r.Ctx, "job", "a", "")) },
+		"paused by a failure": func(r customers) {
+			r.MustPut(chronos.Job{PauseGroupOnFailure: true})
+			fail(r)
+			fail(r)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCustomers(t, billing, declineCard, func(r customers) {
+				prepare(r)
+				r.AdvanceTo("00:00:30")
+				r.ForgetCalls()
+				r.Must(r.EndGroup(r.Ctx, "job", "a"))
+				r.wantEnded()
+			})
+		})
+	}
+}
+
+// The running attempt ends as soon as it is canceled, so only the pause keeps the line from moving.
+func TestEndGroupStartsNothingInBetween(t *testing.T) {
+	withCustomers(t, billing, rig.Busy(time.Hour), func(r customers) {
+		items := make([]chronos.TriggerRequest, testlong.Size(1_500, 100_000))
+		for i := range items {
+			items[i].Group = "a"
+		}
+		r.Must(errOf(r.TriggerAll(r.Ctx, "job", items)))
+		synctest.Wait()
+		r.ForgetCalls()
+		r.Must(r.EndGroup(r.Ctx, "job", "a"))
+		r.wantEnded()
+	})
+}
+
+func TestAttemptFailsAfterEndGroup(t *testing.T) {
+	withCustomers(t, chronos.Job{PauseGroupOnFailure: true}, rig.IgnoreContext(2*time.Second, chronos.Permanent(rig.ErrBoom)), func(r customers) {
+		r.schedule(eachMinute, "a")
+		r.AdvanceTo("00:01:01")
+		r.ForgetCalls()
+		r.Must(r.EndGroup(r.Ctx, "job", "a"))
+		r.AdvanceTo("00:01:10")
+		r.wantEnded()
+		r.wantRecords("a", "00:01:00 canceled(request)")
+	})
+}
+
+func TestHandlerEndsItsOwnGroup(t *testing.T) {
+	rig.SlowLog(t)
+	rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+		r := customers{n}
+		r.MustPut(billing)
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error { return r.EndGroup(ctx, "job", x.Group) })
+		r.Start()
+		r.schedule(eachMinute, "a")
+		r.AdvanceTo("00:01:30")
+		r.ForgetCalls()
+		r.wantEnded()
+		r.wantRecords("a", "00:01:00 succeeded")
+	})
+}
+
+func TestEndGroupStopsItemsThatEnqueueTheNext(t *testing.T) {
+	rig.SlowLog(t)
+	rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+		r := customers{n}
+		r.MustPut(billing)
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			for ctx.Err() == nil {
+				_, _ = r.Trigger(ctx, "job", chronos.TriggerRequest{Group: "a"})
+			}
+			return nil
+		})
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		for len(r.Calls()) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		r.ForgetCalls()
+		r.Must(r.EndGroup(r.Ctx, "job", "a"))
+		if counts, err := r.CancelGroup(r.Ctx, "job", "a"); counts > 0 || err != nil {
+			r.T.Fatalf("%d items are left, %v", counts, err)
+		}
+		r.wantEnded()
+	})
+}
+
+// The process dies after each of the call's log entries in turn.
+func TestEndGroupIsRepeatedAfterCrash(t *testing.T) {
+	rig.SlowLog(t)
+	for entries, finished := 0, false; !finished && !t.Failed(); entries++ {
+		rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+			r := customers{n}
+			r.MustPut(billing)
+			r.MustHandle(declineCard)
+			r.Start()
+			r.runIntoDebt()
+			ctx, cancel := context.WithTimeout(r.Ctx, time.Duration(entries)*logDelay+logDelay/2)
+			defer cancel()
+			err := r.EndGroup(ctx, "job", "a")
+			finished = err == nil
+			if !finished && !errors.Is(err, chronos.ErrUncertain) {
+				r.T.Errorf("after %d entries: %v", entries, err)
+			}
+			time.Sleep(time.Second)
+			r.wantCalls()
+			r = customers{r.Crash()}
+			defer r.Stop()
+			r.MustHandle(declineCard)
+			r.Start()
+			r.AdvanceTo("00:05:00")
+			r.Must(r.EndGroup(r.Ctx, "job", "a"))
+			r.wantEnded()
+		})
+	}
+}
+
+const logDelay = time.Millisecond // of rig.SlowLog
+
+// The failed bill keeps the record of the removed schedule, which must pass nothing on to the new one.
+func TestCustomerReturnsAfterEndGroup(t *testing.T) {
+	for _, level := range []uint32{raftfsm.Level8, raftfsm.Level} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			rig.PlayOlder(t, level, "n")
+			rig.InMemory(t, chronos.Options{Node: "n"}, func(n *rig.Node) {
+				r := customers{n}
+				r.MustPut(billing)
+				r.MustHandle(declineCard)
+				r.Start()
+				r.schedule(chronos.Cron("@yearly"), "stays")
+				r.runIntoDebt()
+				r.Must(r.PauseGroup(r.Ctx, "job", "a", "holiday"))
+				r.AdvanceTo("00:04:30")
+				r.Must(r.EndGroup(r.Ctx, "job", "a"))
+				r.AdvanceTo("00:08:30")
+				r.schedule(eachMinute, "a")
+				if next := r.read("a").NextDue; !next.Equal(rig.At("00:09:00")) {
+					r.T.Errorf("next due at %v", next)
+				}
+				r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed})))
+				r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", NeverRan: true})))
+				r.AdvanceTo("00:09:05")
+				r.wantCalls("00:09:00 a")
+			})
+		})
+	}
+}
