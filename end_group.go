@@ -18,8 +18,8 @@ import (
 // [Scheduler.Erase] removes those. A later Schedule or Trigger begins anew.
 //
 // Nothing of the group starts meanwhile, because the call pauses it first. After an error or a crash, the group may
-// still be paused: call EndGroup again, which does the rest. It refuses an empty name, and writes nothing for a group
-// that has nothing to end.
+// still be paused: call EndGroup again, which does the rest. The schedule goes last, so Schedules lists the group until
+// then. EndGroup refuses an empty name, and writes nothing for a group that has nothing to end.
 //
 // It does not wait for a running attempt. That attempt's context ends, and unless it succeeds, its execution ends as
 // canceled, without a retry. A handler may end its own group.
@@ -66,13 +66,13 @@ func (e groupEnding) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := e.pauseAndUnschedule(ctx); err != nil {
+	if err := e.pause(ctx); err != nil {
 		return err
 	}
 	if err := e.endWork(ctx); err != nil {
 		return err
 	}
-	return e.resume(ctx, wasPaused)
+	return e.unscheduleAndResume(ctx, wasPaused)
 }
 
 // readGroup returns ErrNotFound if the job does not exist.
@@ -102,24 +102,12 @@ func (e groupEnding) hasWork(ctx context.Context) (bool, error) {
 
 func isUndismissed(x *store.Execution) bool { return !x.Dismissed }
 
-// pauseAndUnschedule proposes both commands together. It needs the level of the dismissals, so that a refusal
-// comes before the first change.
-func (e groupEnding) pauseAndUnschedule(ctx context.Context) error {
-	return e.CommitEach(ctx, commit.Changes{
-		Count: 2,
-		Needs: func(int) commit.Need { return commit.Need{Level: raftfsm.Level7, Field: "EndGroup"} },
-		Job:   func(int) string { return "" },
-		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-			if i == 1 {
-				e.PartOf = nil
-				return e.s.schedulesOf(e.q.Job).RemoveCommand(e.q.Group)
-			}
-			e.hidePause()
-			body := &raftfsm.Command_PauseGroup{PauseGroup: &raftfsm.PauseGroup{Job: e.q.Job, Group: e.q.Group}}
-			return &raftfsm.Command{Note: store.EndingNote, Body: body}, nil
-		},
-		Done: func(_ int, o commit.Outcome) error { return o.Err },
-	})
+// pause needs the level of the dismissals, so that a refusal comes before the first change.
+func (e groupEnding) pause(ctx context.Context) error {
+	e.hidePause()
+	body := &raftfsm.Command_PauseGroup{PauseGroup: &raftfsm.PauseGroup{Job: e.q.Job, Group: e.q.Group}}
+	_, err := e.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level7, Field: "EndGroup"}, &raftfsm.Command{Note: store.EndingNote, Body: body}))
+	return err
 }
 
 // hidePause keeps the call's own pause out of the notable changes: as a part of a bulk action, it counts for nothing.
@@ -171,15 +159,27 @@ func (e groupEnding) dismiss(ctx context.Context) error {
 	return err
 }
 
-func (e groupEnding) resume(ctx context.Context, wasPaused bool) error {
-	e.PartOf = nil
-	if !wasPaused {
-		e.hidePause()
-	}
-	body := &raftfsm.Command_ResumeGroup{ResumeGroup: &raftfsm.ResumeGroup{Job: e.q.Job, Group: e.q.Group}}
-	_, err := e.Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: body}))
-	if errors.Is(err, ErrNotFound) { // the job has gone since, and the pause with it
-		return nil
-	}
-	return err
+// unscheduleAndResume proposes both commands together. A program that finds its leavers among the schedules would
+// not repeat the call for a pause alone.
+func (e groupEnding) unscheduleAndResume(ctx context.Context, wasPaused bool) error {
+	return e.CommitEach(ctx, commit.Changes{
+		Count: 2,
+		Job:   func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+			e.PartOf = nil
+			if i == 0 {
+				return e.s.schedulesOf(e.q.Job).RemoveCommand(e.q.Group)
+			}
+			if !wasPaused {
+				e.hidePause()
+			}
+			return &raftfsm.Command{Body: &raftfsm.Command_ResumeGroup{ResumeGroup: &raftfsm.ResumeGroup{Job: e.q.Job, Group: e.q.Group}}}, nil
+		},
+		Done: func(_ int, o commit.Outcome) error {
+			if errors.Is(o.Err, ErrNotFound) { // the job has gone since, and the group with it
+				return nil
+			}
+			return o.Err
+		},
+	})
 }

@@ -64,7 +64,8 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 // RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails again
 // meanwhile is not repeated. It returns how many it has redriven, even if it fails partway. If a job is busy, its
 // executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace), dismissed
-// executions, and those that Redrive refuses, for example because their job is deleted.
+// executions, and those that Redrive refuses, for example because their job is deleted. It runs no due time that lies
+// beyond [Schedule.Until].
 //
 // With Query.NeverRan, it runs due times that were skipped, missed or dropped, and counts each, also toward Query.Limit. It
 // leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun, or by a PauseGroup

@@ -50,6 +50,11 @@ func IsAfterEnd(g *GroupSchedule, due int64) bool {
 	return until != 0 && due > until
 }
 
+// HasLapsed reports whether an edit has put Until before a due time, even if the schedule has gone on since. g may be nil.
+func HasLapsed(g *GroupSchedule, due int64) bool {
+	return slices.ContainsFunc(g.GetLapses(), func(l *Lapse) bool { return l.After < due && due <= l.Through })
+}
+
 // IsBackfilled reports whether one of a job's backfills covers its due times from first to last.
 func IsBackfilled(backfills []*BackfillCount, first, last int64) bool {
 	return slices.ContainsFunc(backfills, func(b *BackfillCount) bool { return !b.Closed && b.First <= first && last <= b.Last })
@@ -86,7 +91,7 @@ func (r records) IsOpen(d Debtor, exec string, x *Execution) (bool, error) {
 	switch {
 	case IsGroupRun(x):
 		g, err := r.GroupSchedule(d.Job, x.Group)
-		return !HasLeft(g, exec, x) && !IsAfterEnd(g, x.Due) && allowsRun(g.State), err
+		return !HasLeft(g, exec, x) && !IsAfterEnd(g, x.Due) && !HasLapsed(g, x.Due) && allowsRun(g.State), err
 	case x.Origin == Origin_ORIGIN_SCHEDULE:
 		backfills, err := r.Backfills(d.Job)
 		return allowsRun(d.State) && !IsBackfilled(backfills, x.Due, max(x.Due, x.RangeTo)), err

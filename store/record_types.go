@@ -22,6 +22,8 @@ type (
 	Trial = record.Trial
 	// Label is a label of a job or node.
 	Label = record.Label
+	// Lapse has the due times that had passed when an edit put Until before them.
+	Lapse = record.Lapse
 	// Webhook is the request that a job sends instead of calling a handler.
 	Webhook = record.Webhook
 	// Header is an HTTP header of a webhook.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -101,6 +102,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1, a.jitter(id, x.Attempts)), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x), mayRenew: store.MayRenewPayload(x),
+			redrivenUnder: x.RedrivenUnder,
 		},
 	}
 	if def.Webhook != nil {
@@ -108,6 +110,9 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			webhooks[def.Webhook] = WebhookFrom(def.Webhook)
 		}
 		out.Webhook = webhooks[def.Webhook]
+	}
+	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" {
+		a.noteEnd(out, until.OfJob(def), as.Record.Version)
 	}
 	a.arrangePayload(out, as)
 	return out

@@ -34,13 +34,17 @@ func deadlineOf(def *store.Definition, x *store.Execution) int64 {
 	return x.ReadyAt + def.StartDeadline
 }
 
-// mayStart reports whether an attempt may start. If not, it is given back, unless the node has lost it.
+// mayStart reports whether an attempt may start. If not, it is given back or canceled, unless the node has lost it.
 func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	if a.inCluster() && !a.lease.mayStart(at) {
 		return false
 	}
 	if a.results.lacksRoomFor(at.Job) || !a.standbys.tryStart(at) || a.isTooLate(at.Tag.(*attemptState)) {
 		a.requeue(at)
+		return false
+	}
+	if at.Tag.(*attemptState).isBeyondEnd {
+		a.cancelBeyondEnd(at)
 		return false
 	}
 	return true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -23,6 +24,7 @@ var errOutdated = errors.New("the execution or its job has changed before the at
 type payloadSource struct {
 	agent      *Agent
 	attempt    *dispatch.Attempt
+	isGroupRun bool
 	isOwn      bool   // the execution has a payload of its own
 	sharedKey  string // of the payload of its group's schedule; "" if it is no run of one
 	jobVersion uint64 // of the job whose payload is large; 0 if the attempt has it already
@@ -34,14 +36,14 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	def := as.Record.Definition
 	hasParentsAsBody := at.Webhook != nil && at.Parents > 0 && len(def.Payload) == 0
 	source := payloadSource{
-		agent: a, attempt: at, isOwn: as.Execution.HasPayload || as.Execution.PayloadKept,
+		agent: a, attempt: at, isGroupRun: store.IsGroupRun(as.Execution), isOwn: as.Execution.HasPayload || as.Execution.PayloadKept,
 		loadsMore: hasParentsAsBody || (at.HasCheckpoint && at.Webhook == nil),
 	}
 	size := len(def.Payload)
 	switch {
 	case source.isOwn:
 		size = dataMax
-	case store.IsGroupRun(as.Execution):
+	case source.isGroupRun:
 		size = dataMax
 		source.sharedKey = store.PayloadKeyOf(as.Exec, as.Execution)
 		source.jobVersion = as.Record.Version
@@ -71,6 +73,13 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 // attempt again and again.
 func (s payloadSource) load() (payload []byte, err error) {
 	err = s.agent.node.Store().View(func(r *store.Reader) (err error) {
+		if s.isGroupRun {
+			g, err := r.GroupSchedule(s.attempt.Job, s.attempt.Group)
+			if err != nil {
+				return err
+			}
+			s.agent.noteEnd(s.attempt, until.OfGroup(g), g.GetVersion())
+		}
 		payload, err = s.read(r)
 		return err
 	})

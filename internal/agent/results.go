@@ -63,6 +63,9 @@ type attemptState struct {
 	mayRenew  bool                   // see store.MayRenewPayload
 	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
+	isBeyondEnd   bool // see noteEnd
+	redrivenUnder uint64
+
 	judged  sync.Once
 	verdict Verdict
 }

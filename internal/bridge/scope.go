@@ -71,7 +71,7 @@ type Narrowing struct {
 	// has come later, so that a reminder does not join a backlog between a dry run and its call.
 	Phase Phase
 	// Wanted leaves out what RedriveAll leaves out for a reason in the state: due times that were left out on purpose or
-	// are made up for, and the runs of a schedule that was removed.
+	// are made up for, and the runs of a schedule that was removed or has ended before them.
 	Wanted bool
 	// Owed selects only what the findings count: work that has failed or never ran, and that nothing has made up for.
 	Owed bool

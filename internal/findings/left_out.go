@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/makeup"
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -52,11 +53,11 @@ func (l *look) amountOf(x *execution) int {
 
 func (l *look) mayBePartlySettled(x *execution) bool {
 	if x.Group != "" {
-		return store.IsAfterEnd(l.groupSchedule(x), x.RangeTo)
+		return until.OfGroup(l.groupSchedule(x)).Excludes(x.RangeTo)
 	}
 	backfills, err := l.r.Backfills(x.job.id)
 	l.noteRead(err)
-	return len(backfills) > 0
+	return len(backfills) > 0 || until.OfJob(x.job.record.GetDefinition()).Excludes(x.RangeTo)
 }
 
 var whyLeftOut = map[store.Reason]string{

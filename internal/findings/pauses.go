@@ -82,7 +82,7 @@ type groupPauses struct {
 // passOwnPause reports whether the pause of a group needs no read: the program has asked for it, and it explains no backlog.
 func (l *look) passOwnPause(job string, p *store.GroupPause) bool {
 	j := l.job(job)
-	return j == nil || (store.IsByProgram(p) && (j.kind.isExplained || j.unfinished() == 0))
+	return j == nil || (!store.IsEnding(p) && store.IsByProgram(p) && (j.kind.isExplained || j.unfinished() == 0))
 }
 
 func (l *look) noteGroupPause(j *job, group string, pausedAt, heldSince int64) {
@@ -131,6 +131,10 @@ func (l *look) checkGroupPause(id store.GroupID) {
 	g, err := l.r.Group(id)
 	l.noteRead(err)
 	j.kind.isExplained = j.kind.isExplained || g != nil
+	if store.IsEnding(pause) {
+		l.checkEnding(j, id.Name, pause)
+		return
+	}
 	if store.IsByProgram(pause) || j.record.Deleted {
 		return
 	}
@@ -148,7 +152,13 @@ func (l *look) checkGroupPause(id store.GroupID) {
 	}
 	if x := l.execution(j, pause.Failed); x != nil {
 		f.setFailure(x)
-		f.Repair = "fix the cause, then: chronos redrive " + x.id() + "; or go on without it: " + f.Repair
+		ended, err := l.obligations.HasEnded(l.r, j.id, x.key, x.Execution)
+		l.noteRead(err)
+		if ended {
+			f.Repair = "its schedule has ended, so go on without it: " + f.Repair
+		} else {
+			f.Repair = "fix the cause, then: chronos redrive " + x.id() + "; or go on without it: " + f.Repair
+		}
 	}
 	l.add(f)
 }

@@ -69,10 +69,13 @@ func (o *Obligations) failureNeedsRepair(r *store.Reader, exec string, x *store.
 	isOwed := x.Obligation == store.Obligation_OBLIGATION_OWED
 	if store.IsGroupRun(x) {
 		g, err := r.GroupSchedule(o.debtor.Job, x.Group)
-		if store.HasLeft(g, exec, x) {
+		if hasEndedInGroup(g, exec, x) {
 			return false, err
 		}
 		return isOwed || store.Owes(def, g.Timing.Schedule, g.Timing.FixedDelay) || g.LastResult == exec, nil
+	}
+	if ended, err := o.HasEnded(r, o.debtor.Job, exec, x); err != nil || ended {
+		return false, err
 	}
 	if isOwed || !IsRepeatedWork(def, x) {
 		backfilled, err := ReadBackfilled(r, o.debtor.Job, x) // if that has failed too, it counts instead

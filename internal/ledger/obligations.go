@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -11,6 +12,7 @@ import (
 // agree. For consecutive records of one job, it reads the job once.
 type Obligations struct {
 	debtor store.Debtor
+	end    until.End      // of that job's own schedule
 	pauses []store.Period // of that job; nil until they are needed
 }
 
@@ -23,6 +25,9 @@ func (o *Obligations) Of(r *store.Reader, job, exec string, x *store.Execution) 
 	if open, err := r.IsOpen(o.debtor, exec, x); err != nil || !open {
 		return store.Obligation_OBLIGATION_EXCUSED, err
 	}
+	if ended, err := o.HasEnded(r, job, exec, x); err != nil || ended {
+		return store.Obligation_OBLIGATION_EXCUSED, err
+	}
 	if backfilled, err := ReadBackfilled(r, job, x); err != nil || backfilled.HasAll(x) {
 		return store.Obligation_OBLIGATION_EXCUSED, err
 	}
@@ -30,6 +35,23 @@ func (o *Obligations) Of(r *store.Reader, job, exec string, x *store.Execution) 
 		return o.ofOlderRecord(r, x)
 	}
 	return x.Obligation, nil
+}
+
+// HasEnded reports whether a record is for a due time whose schedule was removed, or has got an end before it.
+func (o *Obligations) HasEnded(r *store.Reader, job, exec string, x *store.Execution) (bool, error) {
+	switch {
+	case store.IsGroupRun(x):
+		g, err := r.GroupSchedule(job, x.Group)
+		return hasEndedInGroup(g, exec, x), err
+	case x.Origin == store.Origin_ORIGIN_SCHEDULE:
+		err := o.readJob(r, job)
+		return o.end.Excludes(x.Due), err
+	}
+	return false, nil
+}
+
+func hasEndedInGroup(g *store.GroupSchedule, exec string, x *store.Execution) bool {
+	return store.HasLeft(g, exec, x) || until.OfGroup(g).Excludes(x.Due)
 }
 
 func (o *Obligations) readJob(r *store.Reader, id string) error {
@@ -46,6 +68,7 @@ func (o *Obligations) readJob(r *store.Reader, id string) error {
 	}
 	o.pauses = nil
 	o.debtor, err = r.Debtor(id, job, st)
+	o.end = until.OfJob(o.debtor.Definition)
 	return err
 }
 

@@ -174,9 +174,9 @@ func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execu
 	case n.Wanted && store.NeverRan(x):
 		obligation, err := q.obligations.Of(r, job, exec, x)
 		return obligation != store.Obligation_OBLIGATION_EXCUSED && store.WhyNoMakeUp(x) == "", err
-	case n.Wanted && store.IsGroupRun(x):
-		g, err := r.GroupSchedule(job, x.Group)
-		return !store.HasLeft(g, exec, x), err
+	case n.Wanted:
+		ended, err := q.obligations.HasEnded(r, job, exec, x)
+		return !ended, err
 	}
 	return true, nil
 }

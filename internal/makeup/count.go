@@ -26,7 +26,7 @@ func CountRuns(r *store.Reader, schedules *schedule.Cache, id string, due store.
 		return 0, err
 	}
 	for _, at := range dueTimesOf(schedules, job, x, found.timings) {
-		if due.Has(at) && found.isOpen(at) {
+		if due.Has(at) && found.isWanted(at) {
 			n++
 		}
 	}

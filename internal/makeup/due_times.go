@@ -5,6 +5,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -13,6 +14,7 @@ type dueRange struct {
 	record     *store.Execution
 	timings    []*store.Timing      // since its first due time, newest first
 	schedule   *store.GroupSchedule // nil for a job's own
+	end        until.End
 	backfilled ledger.Backfilled
 	runsEach   int // the most executions that one due time gets
 }
@@ -25,6 +27,9 @@ func readRange(r *store.Reader, job, exec string) (out dueRange, err error) {
 		return out, err
 	}
 	if out.schedule, err = r.GroupSchedule(job, x.Group); err != nil {
+		return out, err
+	}
+	if out.end, err = until.Read(r, job, x.Group); err != nil {
 		return out, err
 	}
 	if out.backfilled, err = ledger.ReadBackfilled(r, job, x); err != nil {
@@ -59,6 +64,9 @@ func countTargets(r *store.Reader, job string) (n int, err error) {
 func (d dueRange) isOpen(due int64) bool {
 	return !d.backfilled.Has(due) && !store.IsAfterEnd(d.schedule, due)
 }
+
+// isWanted reports whether a bulk repair runs a due time.
+func (d dueRange) isWanted(due int64) bool { return d.isOpen(due) && !d.end.Excludes(due) }
 
 // dueTimesOf lists the due times of a range. A schedule counts only if it gives the range's number of due times, and ends
 // where the range ends. The result is nil if none does, as after new rules for its time zone.

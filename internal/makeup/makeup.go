@@ -77,7 +77,11 @@ func (p *Repair) Add(ctx context.Context, job, exec string, isMany bool) error {
 // addRange makes up for the open ones among the due times of a record. Each command leaves the later due times in a
 // new record, which the next command names.
 func (p *Repair) addRange(ctx context.Context, job, exec string, of dueRange, due []int64) error {
-	wanted := func(at int64) bool { return p.Due.Has(at) && of.isOpen(at) }
+	mayRun := of.isOpen
+	if p.InBulk {
+		mayRun = of.isWanted
+	}
+	wanted := func(at int64) bool { return p.Due.Has(at) && mayRun(at) }
 	for {
 		c := &raftfsm.MakeUp{Job: job, Execution: exec, InBulk: p.InBulk}
 		for ; len(due) > 0 && !wanted(due[0]); due = due[1:] {

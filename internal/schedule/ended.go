@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,6 +20,26 @@ func (s *Schedule) End() (end int64) {
 			return 0
 		}
 		end = max(end, s.rules[i].until)
+	}
+	return end
+}
+
+// EndOf is End for a stored text. It compiles no expression, and returns 0 if it cannot read the text.
+func EndOf(text string) (end int64) {
+	if !strings.Contains(text, "until=") { // saves parsing most texts
+		return 0
+	}
+	specs, _ := Parse(text)
+	for _, spec := range specs {
+		r := rule{until: lastNano}
+		var err error
+		if spec.LastDay != "" {
+			r.zone, err = loadZone(spec.Zone)
+		}
+		if err != nil || !spec.hasEnd() || r.setBounds(Spec{Until: spec.Until, LastDay: spec.LastDay}) != nil {
+			return 0
+		}
+		end = max(end, r.until)
 	}
 	return end
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -194,8 +195,14 @@ func TestEndGroupIsRepeatedAfterCrash(t *testing.T) {
 			defer r.Stop()
 			r.MustHandle(declineCard)
 			r.Start()
-			r.AdvanceTo("00:05:00")
-			r.Must(r.EndGroup(r.Ctx, "job", "a"))
+			r.AdvanceTo("00:15:00")
+			for g := range r.Schedules(r.Ctx, "job", "") { // as a program does that compares them with its table
+				found, _ := r.Findings(r.Ctx)
+				if !slices.ContainsFunc(found, func(f chronos.Finding) bool { return f.Repair == "chronos end-group job --group a" }) {
+					r.T.Errorf("after %d entries, the findings are %+v", entries, found)
+				}
+				r.Must(r.EndGroup(r.Ctx, "job", g.Group))
+			}
 			r.wantEnded()
 		})
 	}

@@ -174,6 +174,7 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 		return s, err
 	}
 	if isEdit {
+		e.noteLapse(s, c.Timing.Until)
 		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
 	}
 	s.record.Version++

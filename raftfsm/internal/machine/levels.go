@@ -270,6 +270,8 @@ const (
 	successStaysWithItsSchedule = levelRule(command.Level9*rulesPerLevel + iota)
 	// A job notes from when only its failures keep it paused, so that its return to the code can end that pause.
 	returnEndsSelfPause
+	// A group's schedule remembers the due times that Until has cut off, and a run the schedule under which it was redriven.
+	untilEndsLaterRuns
 	// A follower counts the bytes of the results that its pauses keep, and beyond a limit keeps only their number.
 	keptResultsAreLimited
 )

@@ -130,9 +130,13 @@ func (e *entry) runPart(s series, one ledgerRecord, part rangePart) (*command.Re
 		return nil, err
 	}
 	res := &command.Result{Status: store.Status_STATUS_PENDING, Changed: true}
+	var redrivenUnder uint64 // see noteRedriveOfRun
+	if e.follows(untilEndsLaterRuns) {
+		redrivenUnder = s.version()
+	}
 	for _, due := range part.due {
 		newExecution := func() *store.Execution {
-			return e.asLateRun(job, &store.Execution{Generation: job.generation(), Group: s.group, Due: due}, one.x)
+			return e.asLateRun(job, &store.Execution{Generation: job.generation(), Group: s.group, Due: due, RedrivenUnder: redrivenUnder}, one.x)
 		}
 		keys, created, err := e.createExecutions(job, s.keyOf(due), newExecution, noPayload)
 		if err != nil {

@@ -199,6 +199,9 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.countIfGroupRun(job, x); err != nil {
 		return err
 	}
+	if err := e.noteRedriveOfRun(job, x); err != nil {
+		return err
+	}
 	x.Status = store.Status_STATUS_PENDING
 	x.Reason = store.Reason_REASON_NONE
 	x.Cancel = false

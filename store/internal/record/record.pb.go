@@ -2436,11 +2436,12 @@ type GroupSchedule struct {
 	LastResult       string    `protobuf:"bytes,10,opt,name=last_result,json=lastResult,proto3" json:"last_result,omitempty"`                     // key of the group's execution that has run and ended last
 	FirstSkipped     int64     `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`              // the first due time that the present pause has skipped, 0 if there is none
 	// From feature level 8 on.
-	LeftAfter      int64  `protobuf:"varint,12,opt,name=left_after,json=leftAfter,proto3" json:"left_after,omitempty"`       // due times up to this are from before the schedule's last removal
-	ExcusedFrom    int64  `protobuf:"varint,13,opt,name=excused_from,json=excusedFrom,proto3" json:"excused_from,omitempty"` // the first and the last moment of the newest ended pause that the program has asked for
-	ExcusedThrough int64  `protobuf:"varint,14,opt,name=excused_through,json=excusedThrough,proto3" json:"excused_through,omitempty"`
-	FailureStreak  uint64 `protobuf:"varint,15,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"` // of the job, in which a failure of the group has counted
-	WaitedInVain   int64  `protobuf:"varint,16,opt,name=waited_in_vain,json=waitedInVain,proto3" json:"waited_in_vain,omitempty"`  // how long its runs have waited before they missed their deadlines; each run halves it
+	LeftAfter      int64    `protobuf:"varint,12,opt,name=left_after,json=leftAfter,proto3" json:"left_after,omitempty"`       // due times up to this are from before the schedule's last removal
+	ExcusedFrom    int64    `protobuf:"varint,13,opt,name=excused_from,json=excusedFrom,proto3" json:"excused_from,omitempty"` // the first and the last moment of the newest ended pause that the program has asked for
+	ExcusedThrough int64    `protobuf:"varint,14,opt,name=excused_through,json=excusedThrough,proto3" json:"excused_through,omitempty"`
+	FailureStreak  uint64   `protobuf:"varint,15,opt,name=failure_streak,json=failureStreak,proto3" json:"failure_streak,omitempty"` // of the job, in which a failure of the group has counted
+	WaitedInVain   int64    `protobuf:"varint,16,opt,name=waited_in_vain,json=waitedInVain,proto3" json:"waited_in_vain,omitempty"`  // how long its runs have waited before they missed their deadlines; each run halves it
+	Lapses         []*Lapse `protobuf:"bytes,30,rep,name=lapses,proto3" json:"lapses,omitempty"`                                     // oldest first
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2587,6 +2588,74 @@ func (x *GroupSchedule) GetWaitedInVain() int64 {
 	return 0
 }
 
+func (x *GroupSchedule) GetLapses() []*Lapse {
+	if x != nil {
+		return x.Lapses
+	}
+	return nil
+}
+
+// Lapse has the due times that had passed when an edit put Until before them. From feature level 9 on.
+type Lapse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         int64                  `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	Through       int64                  `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	FinalAt       int64                  `protobuf:"varint,3,opt,name=final_at,json=finalAt,proto3" json:"final_at,omitempty"` // an edit before this time takes it back
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lapse) Reset() {
+	*x = Lapse{}
+	mi := &file_store_record_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lapse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lapse) ProtoMessage() {}
+
+func (x *Lapse) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lapse.ProtoReflect.Descriptor instead.
+func (*Lapse) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Lapse) GetAfter() int64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *Lapse) GetThrough() int64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+func (x *Lapse) GetFinalAt() int64 {
+	if x != nil {
+		return x.FinalAt
+	}
+	return 0
+}
+
 // Timing says when a group is due. The first three fields are as in a Definition.
 type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2600,7 +2669,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_store_record_proto_msgTypes[10]
+	mi := &file_store_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2612,7 +2681,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[10]
+	mi := &file_store_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2625,7 +2694,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{10}
+	return file_store_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Timing) GetSchedule() string {
@@ -2678,7 +2747,7 @@ type BackfillCount struct {
 
 func (x *BackfillCount) Reset() {
 	*x = BackfillCount{}
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2759,7 @@ func (x *BackfillCount) String() string {
 func (*BackfillCount) ProtoMessage() {}
 
 func (x *BackfillCount) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2772,7 @@ func (x *BackfillCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillCount.ProtoReflect.Descriptor instead.
 func (*BackfillCount) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BackfillCount) GetNumber() uint64 {
@@ -2904,13 +2973,14 @@ type Execution struct {
 	KeptResultBytes    uint32 `protobuf:"varint,282,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"`          // what the parents that a pause has skipped at this level take in the store
 	ScheduleCreatedAt  int64  `protobuf:"varint,283,opt,name=schedule_created_at,json=scheduleCreatedAt,proto3" json:"schedule_created_at,omitempty"`    // that of the schedule at an item's first assignment, or to which a run has passed; 0 = none
 	TriggeredUnder     int64  `protobuf:"varint,284,opt,name=triggered_under,json=triggeredUnder,proto3" json:"triggered_under,omitempty"`               // that of the schedule at an item's trigger
+	RedrivenUnder      uint64 `protobuf:"varint,290,opt,name=redriven_under,json=redrivenUnder,proto3" json:"redriven_under,omitempty"`                  // the version of its schedule at its last redrive; 0 = none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +2992,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3005,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{12}
+	return file_store_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Execution) GetGeneration() uint64 {
@@ -3673,6 +3743,13 @@ func (x *Execution) GetTriggeredUnder() int64 {
 	return 0
 }
 
+func (x *Execution) GetRedrivenUnder() uint64 {
+	if x != nil {
+		return x.RedrivenUnder
+	}
+	return 0
+}
+
 // Trace is a W3C trace context. From feature level 6 on.
 type Trace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3684,7 +3761,7 @@ type Trace struct {
 
 func (x *Trace) Reset() {
 	*x = Trace{}
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3696,7 +3773,7 @@ func (x *Trace) String() string {
 func (*Trace) ProtoMessage() {}
 
 func (x *Trace) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3709,7 +3786,7 @@ func (x *Trace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trace.ProtoReflect.Descriptor instead.
 func (*Trace) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{13}
+	return file_store_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Trace) GetParent() string {
@@ -3742,7 +3819,7 @@ type GroupPause struct {
 
 func (x *GroupPause) Reset() {
 	*x = GroupPause{}
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3754,7 +3831,7 @@ func (x *GroupPause) String() string {
 func (*GroupPause) ProtoMessage() {}
 
 func (x *GroupPause) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3767,7 +3844,7 @@ func (x *GroupPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupPause.ProtoReflect.Descriptor instead.
 func (*GroupPause) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{14}
+	return file_store_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GroupPause) GetNumber() uint64 {
@@ -3834,7 +3911,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3846,7 +3923,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3859,7 +3936,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{15}
+	return file_store_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Group) GetActive() uint64 {
@@ -3963,7 +4040,7 @@ type GroupSweep struct {
 
 func (x *GroupSweep) Reset() {
 	*x = GroupSweep{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4052,7 @@ func (x *GroupSweep) String() string {
 func (*GroupSweep) ProtoMessage() {}
 
 func (x *GroupSweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4065,7 @@ func (x *GroupSweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
 func (*GroupSweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GroupSweep) GetBelow() uint64 {
@@ -4064,7 +4141,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4076,7 +4153,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4089,7 +4166,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -4208,7 +4285,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4297,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4310,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Payload) GetData() []byte {
@@ -4255,7 +4332,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4344,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4357,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -4314,7 +4391,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4326,7 +4403,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4339,7 +4416,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -4364,7 +4441,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4376,7 +4453,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4389,7 +4466,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -4443,7 +4520,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4532,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4545,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -4532,7 +4609,7 @@ type Steps struct {
 
 func (x *Steps) Reset() {
 	*x = Steps{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4544,7 +4621,7 @@ func (x *Steps) String() string {
 func (*Steps) ProtoMessage() {}
 
 func (x *Steps) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4557,7 +4634,7 @@ func (x *Steps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steps.ProtoReflect.Descriptor instead.
 func (*Steps) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Steps) GetList() []*Step {
@@ -4596,7 +4673,7 @@ type OwnFailure struct {
 
 func (x *OwnFailure) Reset() {
 	*x = OwnFailure{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4608,7 +4685,7 @@ func (x *OwnFailure) String() string {
 func (*OwnFailure) ProtoMessage() {}
 
 func (x *OwnFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4621,7 +4698,7 @@ func (x *OwnFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
 func (*OwnFailure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OwnFailure) GetAttempt() int32 {
@@ -4681,7 +4758,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4693,7 +4770,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4706,7 +4783,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Step) GetName() string {
@@ -4766,7 +4843,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +4855,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +4868,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StepError) GetText() string {
@@ -4849,7 +4926,7 @@ type ErrorValue struct {
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4861,7 +4938,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4874,7 +4951,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -4916,7 +4993,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4928,7 +5005,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4941,7 +5018,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -4962,7 +5039,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4974,7 +5051,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4987,7 +5064,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -5018,7 +5095,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5030,7 +5107,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5043,7 +5120,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -5095,7 +5172,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5184,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5197,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -5163,7 +5240,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5175,7 +5252,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5188,7 +5265,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -5231,7 +5308,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +5320,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +5333,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -5383,7 +5460,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5395,7 +5472,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5408,7 +5485,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -5448,7 +5525,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5537,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5550,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -5530,7 +5607,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +5619,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +5632,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -5590,7 +5667,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5602,7 +5679,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5615,7 +5692,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -5646,7 +5723,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +5735,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +5748,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -5712,7 +5789,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5724,7 +5801,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5737,7 +5814,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -5803,7 +5880,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +5892,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +5905,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -5878,7 +5955,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5890,7 +5967,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5903,7 +5980,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Kind) GetName() string {
@@ -5937,7 +6014,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5949,7 +6026,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5962,7 +6039,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -5990,7 +6067,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6002,7 +6079,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6015,7 +6092,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -6094,7 +6171,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6106,7 +6183,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6119,7 +6196,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -6161,7 +6238,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6173,7 +6250,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6186,7 +6263,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -6219,7 +6296,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6231,7 +6308,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6244,7 +6321,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -6294,7 +6371,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6306,7 +6383,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6319,7 +6396,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -6354,7 +6431,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6366,7 +6443,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6379,7 +6456,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Started) GetLast() int64 {
@@ -6410,7 +6487,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6422,7 +6499,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6435,7 +6512,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -6472,7 +6549,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6484,7 +6561,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6497,7 +6574,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -6542,7 +6619,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6631,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6644,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Parent) GetJob() string {
@@ -6668,7 +6745,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6680,7 +6757,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6693,7 +6770,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Lock) GetExecution() string {
@@ -6739,7 +6816,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6828,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6841,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Held) GetNode() string {
@@ -6815,7 +6892,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6827,7 +6904,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6840,7 +6917,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -6876,7 +6953,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6888,7 +6965,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6901,7 +6978,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -6945,7 +7022,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6957,7 +7034,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6970,7 +7047,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Active) GetNode() string {
@@ -7059,7 +7136,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7071,7 +7148,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7084,7 +7161,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -7202,7 +7279,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7214,7 +7291,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7227,7 +7304,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -7297,7 +7374,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7309,7 +7386,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7322,7 +7399,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -7351,7 +7428,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7363,7 +7440,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7376,7 +7453,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Failing) GetHandler() string {
@@ -7420,7 +7497,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7432,7 +7509,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7445,7 +7522,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -7529,7 +7606,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7541,7 +7618,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7554,7 +7631,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -7582,7 +7659,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7671,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7684,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -7628,7 +7705,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7640,7 +7717,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7653,7 +7730,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -7681,7 +7758,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7693,7 +7770,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7706,7 +7783,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Reference) GetExecution() string {
@@ -7740,7 +7817,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7752,7 +7829,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7765,7 +7842,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Backup) GetLogId() string {
@@ -7836,7 +7913,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7848,7 +7925,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7861,7 +7938,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -7892,7 +7969,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7904,7 +7981,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7917,7 +7994,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -7960,7 +8037,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7972,7 +8049,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7985,7 +8062,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -8021,7 +8098,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8033,7 +8110,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8046,7 +8123,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -8128,7 +8205,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8140,7 +8217,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8153,7 +8230,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -8175,7 +8252,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8187,7 +8264,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8200,7 +8277,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{72}
+	return file_store_record_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8281,7 +8358,7 @@ type BareKey struct {
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8293,7 +8370,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8306,7 +8383,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{73}
+	return file_store_record_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -8568,7 +8645,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12)\n" +
 	"\x10self_paused_from\x18\x98\x02 \x01(\x03R\x0eselfPausedFrom\x12+\n" +
 	"\x11kept_result_bytes\x18\x99\x02 \x01(\x04R\x0fkeptResultBytes\x12(\n" +
-	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResultsJ\x04\bF\x10G\"\xee\x04\n" +
+	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResultsJ\x04\bF\x10G\"\x9f\x05\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8589,7 +8666,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\fexcused_from\x18\r \x01(\x03R\vexcusedFrom\x12'\n" +
 	"\x0fexcused_through\x18\x0e \x01(\x03R\x0eexcusedThrough\x12%\n" +
 	"\x0efailure_streak\x18\x0f \x01(\x04R\rfailureStreak\x12$\n" +
-	"\x0ewaited_in_vain\x18\x10 \x01(\x03R\fwaitedInVain\"q\n" +
+	"\x0ewaited_in_vain\x18\x10 \x01(\x03R\fwaitedInVain\x12/\n" +
+	"\x06lapses\x18\x1e \x03(\v2\x17.chronos.store.v1.LapseR\x06lapses\"R\n" +
+	"\x05Lapse\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x03R\x05after\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x03R\athrough\x12\x19\n" +
+	"\bfinal_at\x18\x03 \x01(\x03R\afinalAt\"q\n" +
 	"\x06Timing\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x1f\n" +
 	"\vfixed_delay\x18\x02 \x01(\x03R\n" +
@@ -8609,7 +8691,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xf3\x1c\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x9b\x1d\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8742,7 +8824,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fparents_dropped\x18\x99\x02 \x01(\bR\x0eparentsDropped\x12+\n" +
 	"\x11kept_result_bytes\x18\x9a\x02 \x01(\rR\x0fkeptResultBytes\x12/\n" +
 	"\x13schedule_created_at\x18\x9b\x02 \x01(\x03R\x11scheduleCreatedAt\x12(\n" +
-	"\x0ftriggered_under\x18\x9c\x02 \x01(\x03R\x0etriggeredUnder\"5\n" +
+	"\x0ftriggered_under\x18\x9c\x02 \x01(\x03R\x0etriggeredUnder\x12&\n" +
+	"\x0eredriven_under\x18\xa2\x02 \x01(\x04R\rredrivenUnder\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -9269,7 +9352,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -9293,70 +9376,71 @@ var file_store_record_proto_goTypes = []any{
 	(*Version)(nil),       // 19: chronos.store.v1.Version
 	(*Schedule)(nil),      // 20: chronos.store.v1.Schedule
 	(*GroupSchedule)(nil), // 21: chronos.store.v1.GroupSchedule
-	(*Timing)(nil),        // 22: chronos.store.v1.Timing
-	(*BackfillCount)(nil), // 23: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 24: chronos.store.v1.Execution
-	(*Trace)(nil),         // 25: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 26: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 27: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 28: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 29: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 30: chronos.store.v1.Payload
-	(*Progress)(nil),      // 31: chronos.store.v1.Progress
-	(*Logs)(nil),          // 32: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 33: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 34: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 35: chronos.store.v1.Steps
-	(*OwnFailure)(nil),    // 36: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 37: chronos.store.v1.Step
-	(*StepError)(nil),     // 38: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 39: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 40: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 41: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 42: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 43: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 44: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 45: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 46: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 47: chronos.store.v1.Pruned
-	(*Events)(nil),        // 48: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 49: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 50: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 51: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 52: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 53: chronos.store.v1.Kind
-	(*Counts)(nil),        // 54: chronos.store.v1.Counts
-	(*Activity)(nil),      // 55: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 56: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 57: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 58: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 59: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 60: chronos.store.v1.Started
-	(*Follower)(nil),      // 61: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 62: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 63: chronos.store.v1.Parent
-	(*Lock)(nil),          // 64: chronos.store.v1.Lock
-	(*Held)(nil),          // 65: chronos.store.v1.Held
-	(*Sweep)(nil),         // 66: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 67: chronos.store.v1.Replacement
-	(*Active)(nil),        // 68: chronos.store.v1.Active
-	(*Session)(nil),       // 69: chronos.store.v1.Session
-	(*Trial)(nil),         // 70: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 71: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 72: chronos.store.v1.Failing
-	(*Applied)(nil),       // 73: chronos.store.v1.Applied
-	(*Format)(nil),        // 74: chronos.store.v1.Format
-	(*Answers)(nil),       // 75: chronos.store.v1.Answers
-	(*Answer)(nil),        // 76: chronos.store.v1.Answer
-	(*Reference)(nil),     // 77: chronos.store.v1.Reference
-	(*Backup)(nil),        // 78: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 79: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 80: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 81: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 82: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 83: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 84: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 85: chronos.store.v1.BareKey
+	(*Lapse)(nil),         // 22: chronos.store.v1.Lapse
+	(*Timing)(nil),        // 23: chronos.store.v1.Timing
+	(*BackfillCount)(nil), // 24: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 25: chronos.store.v1.Execution
+	(*Trace)(nil),         // 26: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 27: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 28: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 29: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 30: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 31: chronos.store.v1.Payload
+	(*Progress)(nil),      // 32: chronos.store.v1.Progress
+	(*Logs)(nil),          // 33: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 34: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 35: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 36: chronos.store.v1.Steps
+	(*OwnFailure)(nil),    // 37: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 38: chronos.store.v1.Step
+	(*StepError)(nil),     // 39: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 40: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 41: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 42: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 43: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 44: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 45: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 46: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 47: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 48: chronos.store.v1.Pruned
+	(*Events)(nil),        // 49: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 50: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 51: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 52: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 53: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 54: chronos.store.v1.Kind
+	(*Counts)(nil),        // 55: chronos.store.v1.Counts
+	(*Activity)(nil),      // 56: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 57: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 58: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 59: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 60: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 61: chronos.store.v1.Started
+	(*Follower)(nil),      // 62: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 63: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 64: chronos.store.v1.Parent
+	(*Lock)(nil),          // 65: chronos.store.v1.Lock
+	(*Held)(nil),          // 66: chronos.store.v1.Held
+	(*Sweep)(nil),         // 67: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 68: chronos.store.v1.Replacement
+	(*Active)(nil),        // 69: chronos.store.v1.Active
+	(*Session)(nil),       // 70: chronos.store.v1.Session
+	(*Trial)(nil),         // 71: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 72: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 73: chronos.store.v1.Failing
+	(*Applied)(nil),       // 74: chronos.store.v1.Applied
+	(*Format)(nil),        // 75: chronos.store.v1.Format
+	(*Answers)(nil),       // 76: chronos.store.v1.Answers
+	(*Answer)(nil),        // 77: chronos.store.v1.Answer
+	(*Reference)(nil),     // 78: chronos.store.v1.Reference
+	(*Backup)(nil),        // 79: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 80: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 81: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 82: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 83: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 84: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 85: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 86: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	15, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -9375,58 +9459,59 @@ var file_store_record_proto_depIdxs = []int32{
 	12, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
 	12, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	47, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	48, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
 	20, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	22, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	22, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
-	6,  // 20: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
-	4,  // 21: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
-	5,  // 22: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
-	7,  // 23: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	29, // 24: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
-	1,  // 25: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	31, // 26: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	25, // 27: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	11, // 28: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	8,  // 29: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
-	22, // 30: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
-	4,  // 31: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 32: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	33, // 33: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	37, // 34: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	37, // 35: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	36, // 36: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	38, // 37: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	39, // 38: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	41, // 39: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	10, // 40: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	9,  // 41: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	53, // 42: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	56, // 43: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	56, // 44: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	59, // 45: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	60, // 46: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	13, // 47: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	63, // 48: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	14, // 49: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 50: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 51: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	67, // 52: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 53: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	11, // 54: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	14, // 55: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	72, // 56: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	71, // 57: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	70, // 58: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	76, // 59: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	79, // 60: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	82, // 61: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	79, // 62: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	63, // [63:63] is the sub-list for method output_type
-	63, // [63:63] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	23, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	23, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	22, // 20: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
+	6,  // 21: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
+	4,  // 22: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
+	5,  // 23: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
+	7,  // 24: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
+	30, // 25: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	1,  // 26: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
+	32, // 27: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	26, // 28: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	11, // 29: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	8,  // 30: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	23, // 31: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	4,  // 32: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 33: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	34, // 34: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	38, // 35: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	38, // 36: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	37, // 37: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	39, // 38: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	40, // 39: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	42, // 40: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	10, // 41: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	9,  // 42: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	54, // 43: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	57, // 44: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	57, // 45: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	60, // 46: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	61, // 47: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	13, // 48: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	64, // 49: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	14, // 50: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 51: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 52: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	68, // 53: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 54: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	11, // 55: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	14, // 56: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	73, // 57: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	72, // 58: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	71, // 59: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	77, // 60: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	80, // 61: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	83, // 62: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	80, // 63: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	64, // [64:64] is the sub-list for method output_type
+	64, // [64:64] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -9440,7 +9525,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   74,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
