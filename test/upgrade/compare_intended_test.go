@@ -54,6 +54,10 @@ var intended = []intention{
 	{upTo8, "a job that returns to the code has the due times of its absence as skipped, and runs none", absenceIsAPause},
 	{level8, "only failures after its return keep such a job paused", returnForgivesFailures},
 	{upTo8, "a paused follower keeps results for its Retention.Age, and then their number", keptResultsExpire},
+	{upTo8, "no retry runs a due time beyond Until", untilEndsRetry},
+	{upTo8, "no bulk repair runs a failure beyond Until", untilEndsFailure},
+	{level8, "no bulk repair runs a skipped due time beyond the Until of a job's own schedule", untilEndsOwedWorkOfJob},
+	{level8, "a customer who returns does not owe what Until has ended", returnRevivesNothing},
 }
 
 // addCall gives a run one more call of the work Plain, which ends the run.

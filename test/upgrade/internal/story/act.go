@@ -53,6 +53,10 @@ func (p *player) request(ctx context.Context, e Event, answer *Answer) (err erro
 		err = p.ResumeGroup(ctx, e.Job, e.Group)
 	case e.Action == Resume:
 		err = p.Resume(ctx, e.Job)
+	case e.Action == RepairFailed:
+		answer.Count, err = p.RedriveAll(ctx, chronos.Query{Job: e.Job, Stage: chronos.StageFailed})
+	case e.Action == Schedule && e.Group == "":
+		err = p.putSchedule(ctx, e)
 	case e.Action == Schedule, e.Action == Unschedule:
 		answer.NextDue, err = p.changeSchedule(ctx, e)
 	case e.Action == Repair:

@@ -24,6 +24,7 @@ const (
 	Failures      Theme = "failures"      // customers whose failures cause a pause
 	Switched      Theme = "switched"      // a job that leaves the code and returns
 	History       Theme = "history"       // failures and pauses under a Retention
+	Ends          Theme = "ends"          // a schedule that gets an end in the past
 	Parent        Theme = "parent"
 	Follower      Theme = "follower"
 )

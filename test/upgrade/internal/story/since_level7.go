@@ -21,7 +21,7 @@ func (p *player) changeSchedule(ctx context.Context, e Event) (time.Duration, er
 	if e.Action == Unschedule {
 		return 0, p.Unschedule(ctx, e.Job, e.Group)
 	}
-	schedule := every(e.Every)
+	schedule := scheduleOf(e)
 	if e.StartsNow {
 		schedule = schedule.StartingAt(time.Now())
 	}

@@ -51,6 +51,7 @@ type Event struct {
 	Items     []Item        // of Enqueue
 	Every     time.Duration // of Schedule
 	StartsNow bool          // of Schedule
+	Until     time.Duration // of Schedule; 0 is the default
 	Payload   string        // of Schedule
 	StartOver bool          // of Redrive
 
@@ -94,4 +95,6 @@ const (
 	Redrive    Action = "redrive"         // each failed execution, by its ID
 	RunSkipped Action = "redrive skipped" // the oldest skipped record, by its ID
 	Repair     Action = "repair"          // RedriveAll with NeverRan
+
+	RepairFailed Action = "repair failed" // RedriveAll with StageFailed
 )
