@@ -346,7 +346,7 @@ func (s *Store) openState(name string) error {
 	if err := s.loadMetaRecords(); err != nil {
 		return err
 	}
-	if s.opts.Copied {
+	if s.opts.Copied && s.gen.watermark.Compare(s.Index()) != nil { // the watermark was copied later than Badger's log
 		s.gen.noteFlushed(s.Index())
 	}
 	return s.gen.watermark.Compare(s.applied.Load().Index) // fails if Badger has lost a flush

@@ -69,6 +69,11 @@ COPIES ?= 30
 copies: # cp, tar, rsync and zip copy a running directory; needs strace
 	$(FAULTS) -tags campaign -run TestCopies -parallel 8 -copies $(COPIES)
 
+RESTORES ?= 200
+.PHONY: put-back
+put-back: # tar, cp and rsync make copies and put them back, also over old files, in RESTORES stories
+	CHRONOS_TEST_SEED=$(SEED) $(GO) test ../raftfsm -count=1 -timeout 4h -v -run 'TestPutBack$$' -real-tools -put-back $(RESTORES)
+
 SCALE ?= 1
 .PHONY: memory small-container
 memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items

@@ -33,7 +33,7 @@ var (
 )
 
 var (
-	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|restore|reserve)|peers\.json|state|snapshots|quarantine)$`)
+	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|seal|restore|reserve)|peers\.json|state|snapshots|quarantine)$`)
 	ownInState      = regexp.MustCompile(`^(gen-\d{6,}|LOCK|CREATING|(CURRENT|CLEAN)(\.tmp)?)$`)
 	ownInQuarantine = regexp.MustCompile(`^\d{8}T\d{6}(Z-\d{3,}$|\.\d{9}Z-)`)
 	ownInSnapshots  = regexp.MustCompile(`^\d+-\d+-(\d+)(\.tmp)?$`) // term, index and millisecond

@@ -55,22 +55,40 @@ func moveAside(dir string, names []string, reason string) (string, error) {
 	if err := WriteDurably(filepath.Join(to, reasonName), []byte(reason+"\nDelete it when you do not need it any more.\n")); err != nil {
 		return "", err
 	}
-	moved := false
+	if err := AddToQuarantine(to, dir, names); err != nil {
+		if entries, _ := os.ReadDir(to); len(entries) == 1 { // only the reason
+			err = errors.Join(err, RemoveAll(to))
+		}
+		return "", err
+	}
+	return to, nil
+}
+
+// AddToQuarantine moves files of dir to one of its quarantines. It skips files that do not exist.
+func AddToQuarantine(quarantine, dir string, names []string) error {
+	changed := []string{quarantine, filepath.Dir(quarantine), dir}
 	for _, name := range names {
-		err := Rename(filepath.Join(dir, name), filepath.Join(to, filepath.Base(name)))
-		if err == nil {
-			moved = true
-			if err := returnOthers(to, dir, name); err != nil {
-				return "", err
-			}
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			if !moved {
-				err = errors.Join(err, RemoveAll(to))
-			}
-			return "", err
+		path := filepath.Join(dir, name)
+		err := Rename(path, filepath.Join(quarantine, filepath.Base(name)))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := returnOthers(quarantine, dir, name); err != nil {
+			return err
+		}
+		if !slices.Contains(changed, filepath.Dir(path)) {
+			changed = append(changed, filepath.Dir(path))
 		}
 	}
-	return to, errors.Join(SyncDir(to), SyncDir(root), SyncDir(dir))
+	for _, folder := range changed {
+		if err := SyncDir(folder); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // returnOthers moves the files back that Chronos has not made, after their folder has gone to a quarantine. That folder

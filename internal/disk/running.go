@@ -38,7 +38,7 @@ func CopiedFrom(dir string) (original Running, isCopy bool) {
 	text, _ := os.ReadFile(path) // without a sound file, the directory counts as the original
 	original, ok := parseRunning(string(text))
 	identity, err := identityOf(path)
-	return original, ok && err == nil && identity != original.identity
+	return original, ok && err == nil && (identity != original.identity || hasBrokenSeal(dir))
 }
 
 // Write makes dir an original. It does not sync, because a power cut ends each copy, too.
@@ -54,5 +54,16 @@ func (m Running) Write(dir string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return Rename(f.Name(), path)
+	if err := Rename(f.Name(), path); err != nil {
+		return err
+	}
+	_ = Remove(filepath.Join(dir, sealName)) // one that stays names another mark
+	Seal(dir)
+	return nil
+}
+
+// MarkStopped removes the mark and its seal.
+func MarkStopped(dir string) {
+	_ = Remove(filepath.Join(dir, sealName))
+	_ = Remove(filepath.Join(dir, RunningName))
 }

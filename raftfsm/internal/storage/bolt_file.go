@@ -69,9 +69,8 @@ func checkBoltFile(path string) error {
 }
 
 // readBoltFile checks the structure of a Bolt file, which is what raft.db is, and passes the
-// entries of the log to a function. Bolt itself may end the process if a file is damaged. It returns
-// the names of the settings.
-func readBoltFile(path string, entry func(key, value []byte)) (settings []string, err error) {
+// entries of the log to a function. Bolt itself may end the process if a file is damaged.
+func readBoltFile(path string, entry func(key, value []byte)) (*boltNames, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -85,7 +84,8 @@ func readBoltFile(path string, entry func(key, value []byte)) (settings []string
 	if err := b.checkPages(); err != nil {
 		return nil, err
 	}
-	return b.names.settings, b.names.check()
+	names := b.names // without the buffers
+	return &names, names.check()
 }
 
 // checkPages checks all pages below the newest meta page.
@@ -125,6 +125,13 @@ func (b *boltFile) newestMeta() (boltHeader, error) {
 		}
 	}
 	return boltHeader{}, err
+}
+
+// hasBothMetas reports whether both meta pages are valid.
+func (b *boltFile) hasBothMetas(pageSize int) bool {
+	_, errFirst := b.readMeta(0)
+	_, errSecond := b.readMeta(int64(pageSize))
+	return errFirst == nil && errSecond == nil
 }
 
 // readMeta reads the meta page at an offset. It returns an error unless the page is valid. The

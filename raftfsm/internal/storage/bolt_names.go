@@ -30,12 +30,19 @@ type boltNames struct {
 	settings []string
 	// doubtful has the further settings without a valid checksum. All that Raft writes has one, which covers the name.
 	doubtful []string
+	// The values of two settings; "" if they are damaged.
+	logID, nodeID string
 }
 
 func (n *boltNames) addSetting(key, checksummed []byte) {
 	name := string(key)
 	n.settings = append(n.settings, name)
-	if !slices.Contains(firstSettings, name) && !isIntactSetting(key, checksummed) {
+	switch isIntact := isIntactSetting(key, checksummed); {
+	case isIntact && name == keyLogID:
+		n.logID = string(checksummed[checksumSize:])
+	case isIntact && name == keyNodeID:
+		n.nodeID = string(checksummed[checksumSize:])
+	case !isIntact && !slices.Contains(firstSettings, name):
 		n.doubtful = append(n.doubtful, name)
 	}
 }

@@ -18,7 +18,10 @@ func Detach(cfg Config) (node string, err error) {
 	}
 	r := newRecovery(&cfg)
 	defer func() { err = errors.Join(err, r.release()) }()
-	steps := []func() error{r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.mendCopy, r.openAndIdentifyLog, r.readSnapshots, r.noteLogContents, r.leaveCluster}
+	steps := []func() error{
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.findStrays, r.setAsideStrayFiles, r.mendCopy,
+		r.openAndIdentifyLog, r.readSnapshots, r.noteLogContents, r.leaveCluster,
+	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return "", err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -127,6 +128,9 @@ func Open(cfg Config) (*Directory, error) {
 		Node: r.nodeID, State: r.state, Log: r.logs, Snapshots: r.snaps, Guard: r.guard, lock: r.lock,
 		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waitedForLock, path: cfg.Dir, lastIndex: r.plan.lastIndex,
 	}
+	if r.straysMovedTo != "" {
+		d.Recovered = reasonStrays + "; they are now in quarantine/" + filepath.Base(r.straysMovedTo)
+	}
 	if r.membersKnown {
 		d.Epoch = EpochOf(r.conf)
 		d.Identity = IdentityOf(r.conf)
@@ -147,6 +151,8 @@ func (r *recovery) prepareLog() error {
 	logs := r.logs
 	snaps := r.snaps
 	snaps.guard = r.guard
+	snaps.entries = logs
+	snaps.hidden = nil
 	snaps.onSnapshotTaken = logs.snapshotTaken
 	if err := r.prepareStart(); err != nil {
 		return err

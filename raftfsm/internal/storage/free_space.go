@@ -206,6 +206,9 @@ func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 	if _, err := openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil { // removes the unfinished ones
 		return err
 	}
+	if err := look.findStrays(); err != nil || look.survey.isCopy || len(look.straySnapshots) > 0 {
+		return err
+	}
 	for _, step := range []func() error{look.openAndIdentifyLog, look.readSnapshots, look.noteLogContents} {
 		if err := step(); err != nil {
 			return err

@@ -260,9 +260,9 @@ const (
 	reasonNewLog     = "a new raft.db was asked for"
 	remedyMixedFiles = "Put the files of one node back together; or move state/ away, to have it rebuilt from raft.db and snapshots/; " +
 		"or open once with TrustView, to keep state/ and begin a new log"
-	remedyNoLog = "Put raft.db back from a copy of the whole directory; or, when the state in state/ is the newest there is, " +
+	remedyNoLog = "Put the whole directory back from a copy, into an empty one; or, when the state in state/ is the newest there is, " +
 		"open once with TrustView: what is in the state is kept, and a new log begins there"
-	remedyOlderLog = "Nothing was changed. Put the whole directory back from a backup; or open once with TrustView, to go on without what is lost"
+	remedyOlderLog = "Nothing was changed. Put the whole directory back from a backup, into an empty one; or open once with TrustView, to go on without what is lost"
 	remedyRejoin   = "Nothing was changed. Move the directory away and start the node with an empty one: it joins the others again"
 	remedyBackup   = "Nothing was changed. Put the whole directory back from a backup, or move it away to begin with an empty one"
 )

@@ -18,35 +18,32 @@ import (
 )
 
 // liveCopy is a directory that was copied file by file while a single process wrote to it. Each file is of another
-// moment, and may be torn or missing. The copy starts from the newest state or snapshot that is sound, and the entries
-// that follow that without a gap. A kill at any step leaves a copy that leads to the same state.
+// moment, and may be torn or missing. The copy starts from the newest state or snapshot that is sound and no stray, and
+// the entries that follow that without a gap. A kill at any step leaves a copy that leads to the same state.
 type liveCopy struct {
-	r        *recovery
-	original disk.Running
+	r *recovery
+	*survey
 
 	base        Position  // of the newest sound state or snapshot; zero if there is none
 	baseTime    time.Time // of its last change
 	baseHasJobs bool
-	torn        []string   // the snapshots and the state that are of no use
-	log         *logExtent // nil unless the tree of raft.db is sound
-	mustReach   uint64     // a log that ends earlier may lack what was acknowledged before the copy began
-	isMixed     bool       // a sound file is of another log or of a cluster, which no tear explains
+	torn        []string // the snapshots and the state that are of no use
+	strayState  []string // the state, if it is a stray
+	isMixed     bool     // the state is sound and of another log, which no tear explains
 }
 
 const (
 	reasonCopy = "the directory was copied while its program ran"
-	remedyCopy = "Use another copy, or move the directory away to begin with an empty one"
+	remedyCopy = "If the copy was put over other files, put it into an empty directory. Otherwise use another copy, or move the directory away to begin with an empty one"
 )
 
 // mendCopy turns a live copy into a directory that a crash could have left.
 func (r *recovery) mendCopy() error {
-	original, isCopy := disk.CopiedFrom(r.cfg.Dir)
-	if !isCopy || r.cfg.AcceptLostWrites {
+	if !r.survey.isCopy {
 		return nil
 	}
-	c := &liveCopy{r: r, original: original}
-	c.isMixed = hasGrown(r.cfg.Dir) && !original.Grown // an older release leaves the mark when it forms a cluster
-	for _, step := range []func() error{c.readLog, c.readSnapshots, c.readState} {
+	c := &liveCopy{r: r, survey: &r.survey}
+	for _, step := range []func() error{c.chooseSnapshot, c.chooseState} {
 		if err := step(); err != nil || c.isMixed {
 			return err
 		}
@@ -55,45 +52,27 @@ func (r *recovery) mendCopy() error {
 	return diskError(c.replaceLog())
 }
 
-// readLog reads the tree of raft.db. Bolt never gets that file: a tree that has pages of different moments can pass all
-// checks, and still make a later write panic.
-func (c *liveCopy) readLog() error {
-	path := filepath.Join(c.r.cfg.Dir, logName)
-	contents, err := readLog(path)
-	if errors.Is(err, store.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	c.log = &contents.extent
-	w, err := newWatermark(c.r.cfg.Dir, c.original.LogID, c.original.Node)
-	if err != nil {
-		return err
-	}
-	defer w.close()
-	txID, err := newestTransaction(w.raftDB)
-	c.mustReach = w.lastEntryAtMost(txID)
-	return err
+// isWhole reports whether the base and the entries after it have all that was acknowledged before the copy began.
+func (c *liveCopy) isWhole() bool {
+	_, last := c.salvage.around(c.base)
+	isConfirmed := c.base.Index <= max(c.last, c.state.Flushed) // a base that is later still could be a stray
+	return c.hasTree && isConfirmed && last >= max(c.last, c.mustReach, 1)
 }
 
-func (c *liveCopy) noteLogID(id string) { c.isMixed = c.isMixed || id != c.original.LogID }
-
-func (c *liveCopy) readSnapshots() error {
+// chooseSnapshot makes the newest sound snapshot the base.
+func (c *liveCopy) chooseSnapshot() error {
 	snaps, err := openSnapshots(c.r.cfg.Dir, c.r.log, c.r.cfg.RaftLogger)
 	if err != nil {
 		return err
 	}
+	snaps.hidden = c.r.straySnapshots
 	names, errNames := snaps.allNames()
 	described, errList := snaps.listAll()
 	if err := errors.Join(errNames, errList); err != nil {
 		return err
 	}
 	for _, m := range slices.Backward(described) {
-		logID, err := snaps.logIDOf(m)
-		if err == nil {
-			err = snaps.verify(m.ID)
-		}
+		err := snaps.verify(m.ID)
 		if errors.Is(err, fs.ErrPermission) {
 			return err
 		}
@@ -101,7 +80,6 @@ func (c *liveCopy) readSnapshots() error {
 			continue
 		}
 		names = slices.DeleteFunc(names, func(name string) bool { return name == m.ID })
-		c.noteLogID(logID)
 		c.base = Position{Term: m.Term, Index: m.Index}
 		c.baseTime = takenAt(m)
 		c.baseHasJobs = true // a node takes none for its age before it has a job
@@ -112,7 +90,13 @@ func (c *liveCopy) readSnapshots() error {
 	return nil
 }
 
-func (c *liveCopy) readState() (err error) {
+// chooseState makes the state the base, if it is sound and as new. Nothing shows whether each of Badger's logs belongs
+// to it, so a state that may have replayed a stray one is used only if the copy is not whole without it.
+func (c *liveCopy) chooseState() (err error) {
+	if c.state.Logs > 1 && c.isWhole() {
+		c.strayState = []string{disk.StateDir}
+		return nil
+	}
 	state, err := store.Open(store.Options{Dir: c.r.cfg.Dir, Logger: c.r.log, Guard: c.r.guard, Copied: true})
 	if errors.Is(err, store.ErrCorrupt) {
 		c.torn = append(c.torn, disk.StateDir)
@@ -123,13 +107,17 @@ func (c *liveCopy) readState() (err error) {
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	applied := state.Applied()
-	if applied.GetIndex() > 0 {
-		c.noteLogID(state.LogID())
-	}
-	if applied.GetIndex() < c.base.Index {
+	end := claim{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
+	c.salvage.each(end.note)
+	switch {
+	case end.Index > 0 && state.LogID() != c.logID:
+		c.isMixed = true
+	case c.judgeState(&end) == stray:
+		c.strayState = []string{disk.StateDir}
+	case end.Index < c.base.Index, end.Index > c.state.Flushed && c.isWhole():
 		c.torn = append(c.torn, disk.StateDir)
-	} else {
-		c.base = Position{Term: applied.GetTerm(), Index: applied.GetIndex()}
+	default:
+		c.base = end.Position
 		c.baseTime = time.Unix(0, applied.GetLogTime())
 		c.baseHasJobs = c.baseHasJobs || HasJobs(state)
 	}
@@ -150,40 +138,35 @@ func HasJobs(state *store.Store) (found bool) {
 // dropTorn moves the torn files away, if the others have all that was acknowledged before the copy began.
 func (c *liveCopy) dropTorn() error { return disk.Discard(c.r.cfg.Dir, c.torn, reasonCopy) }
 
-// replaceLog makes a new raft.db of the entries that continue the base.
+// replaceLog makes a new raft.db of the entries that continue the base. Bolt never gets the old file: a tree that has pages
+// of different moments can pass all checks, and still make a later write panic.
 func (c *liveCopy) replaceLog() error {
 	if err := c.r.guard.Check(); err != nil {
 		return err
 	}
-	old, err := os.OpenFile(filepath.Join(c.r.cfg.Dir, logName), os.O_CREATE|os.O_RDONLY, 0o600)
+	old, err := os.Open(filepath.Join(c.r.cfg.Dir, logName))
 	if err != nil {
 		return err
 	}
 	defer old.Close()
-	info, err := old.Stat()
-	if err != nil {
-		return err
-	}
-	found, err := readTornLog(old, info.Size(), checksumsInTree(old.Name()))
-	if err != nil {
-		return err
-	}
+	found := c.salvage
+	found.file = old
 	first, last := found.around(c.base)
-	isWhole := c.log != nil && last >= max(c.log.last, c.mustReach, 1) && !c.hasLaterSnapshot(found)
+	isWhole := c.isWhole()
 	if !isWhole && !c.baseHasJobs && !putsJob(found, first, last) {
 		return &DamageError{Path: c.r.cfg.Dir, Reason: reasonCopy + ", and no sound part of it has a job", Remedy: remedyCopy}
 	}
-	if isWhole { // later entries are only in free pages, and nobody misses them
-		last = max(c.log.last, c.mustReach, c.base.Index)
-	}
 	draft := &logDraft{
-		dir: c.r.cfg.Dir, logID: c.original.LogID, nodeID: c.original.Node, term: max(c.base.Term, found.entries[last].term),
+		dir: c.r.cfg.Dir, logID: c.logID, nodeID: c.nodeID, term: max(c.base.Term, found.entries[last].term),
 		fill: func(to *LogStore) error { return found.copyTo(to, first, last) },
 	}
 	if err := draft.write(); err != nil {
 		return err
 	}
 	if err := c.r.crashPointForTests("log salvaged"); err != nil {
+		return err
+	}
+	if err := errors.Join(c.r.setAsideStraySnapshots(), c.r.setAside(c.strayState)); err != nil {
 		return err
 	}
 	if isWhole {
@@ -195,12 +178,6 @@ func (c *liveCopy) replaceLog() error {
 		return err
 	}
 	return draft.rename()
-}
-
-// hasLaterSnapshot reports whether the base is a snapshot from long after the end of a sound log. A copy that is put over
-// its original finds such snapshots there.
-func (c *liveCopy) hasLaterSnapshot(found *tornLog) bool {
-	return c.base.Index > c.log.last && slices.Contains(c.torn, disk.StateDir) && c.baseTime.Sub(found.writtenAt(c.log.last)) > 10*time.Minute
 }
 
 // putsJob reports whether one of the entries from first to last stores a job.

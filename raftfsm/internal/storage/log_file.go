@@ -117,24 +117,30 @@ func (c *logDraft) rename() error {
 // openLog reads and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
 // if it cannot be used.
 func openLog(dir string, noSync bool) (*LogStore, *logContents, error) {
-	path := filepath.Join(dir, logName)
-	contents, err := readLog(path)
+	contents, err := readLog(filepath.Join(dir, logName))
 	if err != nil {
 		return nil, nil, err
 	}
+	l, err := contents.open(dir, noSync)
+	return l, contents, err
+}
+
+// open opens the raft.db that c was read from.
+func (c *logContents) open(dir string, noSync bool) (*LogStore, error) {
+	path := filepath.Join(dir, logName)
 	found, err := newestTransactionIn(path) // now, because opening adds one
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	b, err := openBolt(path, noSync)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	l := newLogStore(b, path)
 	l.boltTxIDBeforeOpen = found
 	l.noSync = noSync
-	l.settings = contents.settings
-	return l, contents, nil
+	l.settings = c.names.settings
+	return l, nil
 }
 
 // newestTransactionIn returns the number of the newest transaction in a Bolt file that is not open.
@@ -169,19 +175,22 @@ func (s *LogStore) identity() (logID, nodeID string, err error) {
 
 // logContents is what a start must know about the entries and settings of raft.db.
 type logContents struct {
-	extent   logExtent
-	members  []*raft.Log // the intact entries that list the members, in order
-	sizes    []int32     // of the intact entries, in order
-	settings []string    // their names
+	extent  logExtent
+	members []*raft.Log // the intact entries that list the members, in order
+	sizes   []int32     // of the intact entries, in order
+	names   *boltNames
 }
 
 // readLog checks the pages and the entries of raft.db, in one pass. It parses the file itself, because Bolt is slow,
 // and trusts its pages. The error is fs.ErrNotExist if there is no file, and a DamageError if the file is damaged.
-func readLog(path string) (*logContents, error) {
+func readLog(path string) (*logContents, error) { return visitLog(path, func(*raft.Log) {}) }
+
+// visitLog is readLog, and also shows each intact entry to a function, which must not keep it.
+func visitLog(path string, visit func(*raft.Log)) (*logContents, error) {
 	c := &logContents{}
 	decode := newEntryDecoder()
 	var err error
-	c.settings, err = readBoltFile(path, func(key, value []byte) {
+	c.names, err = readBoltFile(path, func(key, value []byte) {
 		index := binary.BigEndian.Uint64(key)
 		c.extent.extendTo(index)
 		entry, err := decode(value)
@@ -193,6 +202,7 @@ func readLog(path string) (*logContents, error) {
 			c.extent.damage = fmt.Sprintf("entry %d: %v", index, err)
 			return
 		}
+		visit(entry)
 		c.extent.term = entry.Term
 		c.sizes = append(c.sizes, int32(storedSize(entry)))
 		if entry.Type == raft.LogConfiguration {

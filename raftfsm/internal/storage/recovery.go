@@ -35,6 +35,11 @@ type recovery struct {
 	state         *store.Store
 	keepsState    chan bool // tells the store's report of damage whether it still matters
 
+	survey         survey
+	straySnapshots []string // by name
+	strayFiles     []string // the other strays, by their path in the directory
+	straysMovedTo  string
+
 	evidence evidence
 	conf     raft.Configuration // the newest that a file has
 	// membersKnown reports whether a file has one. If not, conf is that of a new directory.
@@ -65,12 +70,14 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay, r.mendCopy,
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay,
+		// Undo what copying has done to the directory of a single node.
+		r.findStrays, r.setAsideStrayFiles, r.mendCopy,
 		// Inspect the files.
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.noteLogContents, r.readState,
 		r.checkCluster, r.abandonEmptyLog,
 		// Repair them.
-		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback, r.replaceEmptySnapshot,
+		r.choosePlan, r.setAsideStraySnapshots, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback, r.replaceEmptySnapshot,
 		// Recover from a lost majority, if an operator has listed the remaining members in peers.json.
 		r.applyPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
 		r.markRunning,
@@ -145,6 +152,7 @@ func (r *recovery) readSnapshots() (err error) {
 	if r.snaps, err = openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil {
 		return err
 	}
+	r.snaps.hidden = r.straySnapshots
 	if !r.evidence.noUsableLog {
 		r.snaps.logID = r.logID // List then leaves out the snapshots of other logs
 	}
@@ -180,9 +188,8 @@ func (r *recovery) readSnapshotNames() error {
 		if r.snaps.isOfOtherLog(name) {
 			continue
 		}
-		var term, index uint64
-		_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
-		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, index, 1) // at least 1: the directory is not new
+		last, _ := parseSnapshotName(name)
+		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, last.Index, 1) // at least 1: the directory is not new
 	}
 	return err
 }
@@ -190,7 +197,11 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
+	if r.contents = r.survey.contents; r.contents != nil && !r.isCopy { // a copy has a new file by now
+		r.logs, err = r.contents.open(r.cfg.Dir, r.cfg.NoSync)
+	} else {
+		r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
+	}
 	if err == nil {
 		r.logID, r.nodeID, err = r.logs.identity()
 	}
@@ -295,6 +306,9 @@ func (r *recovery) readState() error {
 		}
 		state.err = err
 		return nil
+	}
+	if err := r.setAsideStrayState(); err != nil {
+		return err
 	}
 	applied := r.state.Applied()
 	state.index = applied.GetIndex()

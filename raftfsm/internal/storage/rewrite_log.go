@@ -150,7 +150,23 @@ func (w *logRewrite) finish(ctx context.Context) error {
 	if err := errors.Join(w.to.Sync(), w.to.Close()); err != nil {
 		return err
 	}
-	return w.replace(s.path, func() error { return s.reopenAfter(w.draft.rename) })
+	return w.replace(s.path, w.switchFiles)
+}
+
+// switchFiles puts the new file in place, and renews the files that describe raft.db.
+func (w *logRewrite) switchFiles() error {
+	s := w.log
+	if err := disk.Unseal(w.draft.dir); err != nil {
+		return err
+	}
+	if err := s.reopenAfter(w.draft.rename); err != nil {
+		return err
+	}
+	if s.watermark != nil && w.count > 0 { // a backup without it would not replace a later one
+		s.watermark.set(w.copied)
+	}
+	disk.Seal(w.draft.dir)
+	return nil
 }
 
 // copySettings copies all settings, also those that Chronos does not know. Unknown buckets stay behind: Raft cannot

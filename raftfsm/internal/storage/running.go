@@ -40,6 +40,6 @@ func (d *Directory) MarkRunning() error {
 // MarkStopped notes that the files are closed, so that damage in a later copy of them is not taken for a tear.
 func (d *Directory) MarkStopped() {
 	if d.path != "" {
-		_ = disk.Remove(filepath.Join(d.path, disk.RunningName))
+		disk.MarkStopped(d.path)
 	}
 }

@@ -43,6 +43,8 @@ const (
 type snapshotStore struct {
 	files           *raft.FileSnapshotStore
 	guard           *disk.Guard // nil until the directory is open
+	entries         *LogStore   // nil until then, too
+	hidden          []string    // strays that a start has yet to move
 	dir             string
 	log             *slog.Logger
 	logID           string // of the log in raft.db; "" while that is unknown
@@ -111,9 +113,15 @@ func (s *snapshotStore) listAll() (all []*raft.SnapshotMeta, err error) {
 
 // takenAt returns when a snapshot was begun, which its name says. It is 1970 for a snapshot in memory.
 func takenAt(m *raft.SnapshotMeta) time.Time {
-	var term, index, millisecond int64
-	_, _ = fmt.Sscanf(m.ID, "%d-%d-%d", &term, &index, &millisecond)
-	return time.UnixMilli(millisecond)
+	_, at := parseSnapshotName(m.ID)
+	return at
+}
+
+// parseSnapshotName returns the last entry of a snapshot, and when it was begun.
+func parseSnapshotName(name string) (last Position, takenAt time.Time) {
+	var millisecond int64
+	_, _ = fmt.Sscanf(name, "%d-%d-%d", &last.Term, &last.Index, &millisecond)
+	return last, time.UnixMilli(millisecond)
 }
 
 // listKept returns the newest snapshotsKept snapshots, newest first.
@@ -188,7 +196,12 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 		return nil, errors.Join(err, s.removeUnfinished())
 	}
 	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
-	if err := os.Chmod(filepath.Join(s.dir, sink.ID()+snapshotTemp), 0o700); err != nil {
+	folder := filepath.Join(s.dir, sink.ID()+snapshotTemp)
+	err = os.Chmod(folder, 0o700)
+	if err == nil && s.entries != nil {
+		err = s.entries.writeStamp(folder, Position{Term: term, Index: index})
+	}
+	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	h := newHeader(s.logID, &raft.SnapshotMeta{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci})
@@ -378,7 +391,7 @@ func (s *snapshotStore) checkOldRemoved() error {
 // allNames lists all snapshots, also damaged ones.
 func (s *snapshotStore) allNames() ([]string, error) {
 	names, _, err := disk.List(filepath.Dir(s.dir), snapshotDir)
-	return names, err
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(s.hidden, name) }), err
 }
 
 // snapshotHeader precedes the content of a snapshot. It names the log that the snapshot belongs

@@ -23,9 +23,9 @@ type tornLog struct {
 }
 
 type foundEntry struct {
-	offset     int64
-	size       int
-	checksum   uint32
+	offset int64
+	size   int
+	entryStamp
 	term       uint64
 	beginsTerm bool // it is what a leader writes first
 	disputed   bool // the file has another entry with this index
@@ -45,6 +45,29 @@ func checksumsInTree(path string) map[uint64]uint32 {
 		}
 	})
 	return sums
+}
+
+// searchLog finds the entries in a raft.db. To read them later, open that file again for t.file.
+func searchLog(path string) (t *tornLog, err error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600) // a copy may lack it
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return readTornLog(f, info.Size(), checksumsInTree(path))
+}
+
+// each calls visit with the entries that are not disputed, in no order.
+func (t *tornLog) each(visit func(stampedEntry)) {
+	for index, e := range t.entries {
+		if !e.disputed {
+			visit(stampedEntry{Position{Term: e.term, Index: index}, e.entryStamp})
+		}
+	}
 }
 
 // readTornLog finds the entries in a file of the given size.
@@ -93,7 +116,7 @@ func (t *tornLog) addLeaf(leaf []byte, offset int64, isInline bool) (intact int)
 			isTorn = true
 			continue
 		}
-		e := foundEntry{offset: offset + int64(start), size: len(value.data), checksum: logChecksum(l), term: l.Term, beginsTerm: l.Type == raft.LogNoop}
+		e := foundEntry{offset: offset + int64(start), size: len(value.data), entryStamp: stamped(l).stamp, term: l.Term, beginsTerm: l.Type == raft.LogNoop}
 		if other, found := t.entries[l.Index]; found {
 			e.disputed = other.disputed || other.checksum != e.checksum
 		}

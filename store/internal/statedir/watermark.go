@@ -31,14 +31,19 @@ func OpenWatermark(dir string, enabled bool) (*Watermark, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Watermark{f: f, enabled: enabled}
-	var b [12]byte
-	if _, err := f.ReadAt(b[:], 0); err == nil {
-		if crc32.Checksum(b[:8], codec.Castagnoli) == binary.BigEndian.Uint32(b[8:]) {
-			w.last = binary.BigEndian.Uint64(b[:])
-		}
+	var b [watermarkSize]byte
+	n, _ := f.ReadAt(b[:], 0)
+	return &Watermark{f: f, enabled: enabled, last: parseWatermark(b[:n])}, nil
+}
+
+const watermarkSize = 12 // index and checksum
+
+// parseWatermark returns 0 for a damaged watermark.
+func parseWatermark(b []byte) (index uint64) {
+	if len(b) < watermarkSize || crc32.Checksum(b[:8], codec.Castagnoli) != binary.BigEndian.Uint32(b[8:]) {
+		return 0
 	}
-	return w, nil
+	return binary.BigEndian.Uint64(b)
 }
 
 // Set notes in a file up to which log index Badger was flushed, so that a start notices lost writes.
@@ -47,7 +52,7 @@ func (w *Watermark) Set(index uint64) {
 	if !w.enabled {
 		return
 	}
-	var b [12]byte
+	var b [watermarkSize]byte
 	binary.BigEndian.PutUint64(b[:], index)
 	binary.BigEndian.PutUint32(b[8:], crc32.Checksum(b[:8], codec.Castagnoli))
 	_, _ = w.f.WriteAt(b[:], 0)

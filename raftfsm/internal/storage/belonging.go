@@ -1,0 +1,120 @@
+package storage
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// People unpack a backup over the old directory, and copy into the same target night after night. That replaces the files
+// whose names never change: raft.db, raft.last, and the state's CURRENT and APPLIED. Snapshots and Badger's files get ever
+// new names, so those of another time stay. Index and term do not give them away, because a node that was set back uses
+// the same numbers again.
+//
+// A single node starts from its log, and from the files that belong to that log. The others are strays. This file
+// decides which is which, and reads and changes nothing.
+
+// logEnd is what the files with fixed names say of the end of the log.
+type logEnd struct {
+	last      uint64 // the highest entry in raft.db; 0 if it has none
+	hasTree   bool   // all pages below the newest valid meta page are sound
+	hasMetas  bool   // both meta pages are valid, so Bolt has not gone back to the older one
+	watermark uint64 // the entry in raft.last; 0 if that is missing, damaged, or of another log
+	mustReach uint64 // a copy whose log ends earlier may lack what was acknowledged before the copy began
+	state     store.Survey
+	isCopy    bool // of a running directory; see liveCopy
+}
+
+// claim is the entry of the log at which a snapshot or a state says that it ends.
+type claim struct {
+	Position
+	stamp   entryStamp // zero if unknown
+	takenAt time.Time  // to the millisecond; zero if unknown
+
+	// The nearest intact entries of the log, or zero.
+	atOrBefore, after stampedEntry
+}
+
+type stampedEntry struct {
+	Position
+	stamp entryStamp
+}
+
+// note shows the claim an intact entry of the log. The order does not matter.
+func (c *claim) note(e stampedEntry) {
+	switch {
+	case e.Index <= c.Index && e.Index > c.atOrBefore.Index:
+		c.atOrBefore = e
+	case e.Index > c.Index && (c.after.Index == 0 || e.Index < c.after.Index):
+		c.after = e
+	}
+}
+
+// isRefuted reports whether the entries of the log cannot have led to the file.
+func (c *claim) isRefuted() bool {
+	before := c.atOrBefore
+	hasEntry := before.Index == c.Index
+	switch {
+	case c.Term < before.Term, hasEntry && c.Term != before.Term, c.after.Index != 0 && c.Term > c.after.Term:
+		return true
+	case hasEntry && c.stamp != entryStamp{}:
+		return c.stamp != before.stamp
+	}
+	return !c.takenAt.IsZero() && c.takenAt.UnixMilli() < time.Unix(0, before.stamp.appendedAt).UnixMilli()
+}
+
+// verdict says whether a file belongs to the log.
+type verdict int
+
+const (
+	belongs verdict = iota
+	stray
+	cannotTell
+)
+
+// judgeSnapshot decides about a snapshot that has the ID of the log.
+func (e *logEnd) judgeSnapshot(c *claim) verdict {
+	reached := max(e.last, e.watermark, e.state.Flushed)
+	switch {
+	case c.isRefuted():
+		return stray
+	case c.Index <= e.last, e.last == 0: // only a repair empties the log, and leaves it a snapshot to begin at
+		return belongs
+	case e.isCopy && e.hasTree && e.last >= e.mustReach, e.isComplete():
+		return stray
+	case c.Index <= reached: // the log has lost its end, by damage or by a tear
+		return belongs
+	case e.isCopy:
+		return stray
+	}
+	return cannotTell
+}
+
+// judgeState decides about a sound state. Badger replays each of its logs that it finds, so a stray one can
+// take a state beyond the entry that was copied. With only one of them, the state has what raft.db lacks.
+func (e *logEnd) judgeState(c *claim) verdict {
+	isBeyond := e.last > 0 && c.Index > max(e.last, e.state.Flushed)
+	mayHaveStrayLog := e.state.Logs > 1 && (e.isCopy || (e.hasMetas && c.Index > e.watermark))
+	if c.isRefuted() || (isBeyond && mayHaveStrayLog) {
+		return stray
+	}
+	return belongs
+}
+
+// isComplete reports whether the other files with fixed names confirm that the log has lost nothing.
+func (e *logEnd) isComplete() bool {
+	isPutBack := len(e.state.Strays) > 0 // the state of a clean stop, which knows the end even if a backup lacks raft.last
+	return e.hasTree && e.hasMetas && e.state.Flushed <= e.last && (e.watermark == e.last || isPutBack)
+}
+
+// hasStrayWatermark reports whether raft.last is left from a later time.
+func (e *logEnd) hasStrayWatermark() bool { return !e.isCopy && e.isComplete() && e.watermark > e.last }
+
+const remedyTwoTimes = "Nothing was changed. Put a backup into an empty directory, instead of over other files; " +
+	"or, if nobody has put files back, open once with TrustView, to go on from the newest ones"
+
+func (e *logEnd) errCannotTell(dir, snapshot string) error {
+	return &DamageError{Path: dir, Remedy: remedyTwoTimes, Reason: fmt.Sprintf(
+		"the files are of two times: raft.db ends at entry %d, before the snapshot %s, and was either put back or has lost its end", e.last, snapshot)}
+}
