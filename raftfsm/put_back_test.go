@@ -81,6 +81,36 @@ func TestPutBackStoppedCopy(t *testing.T) {
 	}
 }
 
+func TestUnusedGenerationIsNoStray(t *testing.T) {
+	t.Parallel()
+	s := newService(t)
+	s.do("put")
+	backup := s.stoppedCopy()
+	noError(t, os.Mkdir(filepath.Join(backup.dir, disk.StateDir, "gen-000002"), 0o700))
+	s.stop()
+	s.mustComeBack(backup, withRsyncDelete, false)
+}
+
+// To make room, a start removes all snapshots but the newest, which must not be a stray.
+func TestPutBackOnTightDisk(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		noError(t, n.Close())
+		backup := copyDir(t, n.cfg.Dir)
+		n = mustOpen(t, n.cfg)
+		_, err := n.Propose(t.Context(), []*Command{put("undone")})
+		noError(t, errors.Join(err, n.Snapshot(), n.Close()))
+		copyInto(t, backup, n.cfg.Dir)
+		leave(stateBytes / 2)
+		n = mustOpen(t, n.cfg)
+		if hasJob(t, n, "undone") || !strings.Contains(n.Status().Recovered, "another time") {
+			t.Errorf("the later snapshot has won: %q", n.Status().Recovered)
+		}
+		noError(t, os.RemoveAll(filepath.Join(n.cfg.Dir, "quarantine")))
+		leave(1 << 40)
+		wantRebuildable(t, n)
+	})
+}
+
 // A mirror keeps the snapshots of the time that a restore has undone, and the node uses their terms and indexes again.
 func TestPutBackMirror(t *testing.T) {
 	t.Parallel()

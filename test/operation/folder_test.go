@@ -214,3 +214,25 @@ func TestCopyWithOnlySnapshots(t *testing.T) {
 		}
 	})
 }
+
+// Unpacking a backup over the directory undoes a mistake, although hours have passed.
+func TestBackupUnpackedInPlace(t *testing.T) {
+	t.Parallel()
+	withRealFiles(t)
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.Stop()
+		backup := t.TempDir()
+		r.Must(sparse.CopyDir(r.Opts.Dir, backup))
+		r.Open()
+		r.MustPut(chronos.Job{ID: "mistake"})
+		time.Sleep(2 * time.Hour)
+		r.Stop()
+		r.Must(sparse.CopyDir(backup, r.Opts.Dir))
+		r.Open()
+		r.MustGet("job")
+		if _, err := r.Get(r.Ctx, "mistake"); !errors.Is(err, chronos.ErrNotFound) || !strings.Contains(r.Status().Recovered, "quarantine/") {
+			t.Errorf("%v; recovered: %q", err, r.Status().Recovered)
+		}
+	})
+}

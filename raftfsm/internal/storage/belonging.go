@@ -104,7 +104,8 @@ func (e *logEnd) judgeState(c *claim) verdict {
 
 // isComplete reports whether the other files with fixed names confirm that the log has lost nothing.
 func (e *logEnd) isComplete() bool {
-	isPutBack := len(e.state.Strays) > 0 // the state of a clean stop, which knows the end even if a backup lacks raft.last
+	// The state of a clean stop knows the end, even if the backup of an older release lacks raft.last.
+	isPutBack := len(e.state.Strays)+len(e.state.Generations) > 0
 	return e.hasTree && e.hasMetas && e.state.Flushed <= e.last && (e.watermark == e.last || isPutBack)
 }
 

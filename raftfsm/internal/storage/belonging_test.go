@@ -41,7 +41,7 @@ func TestRefutedClaims(t *testing.T) {
 
 func TestFilesAfterLog(t *testing.T) {
 	const index = 20
-	strays := []string{"state/gen-000002"}
+	strays := []string{"state/gen-000001/000009.sst"}
 	for name, c := range map[string]struct {
 		change          func(*logEnd)
 		snapshot, state verdict

@@ -64,6 +64,9 @@ func (r *recovery) findStrays() error {
 	}
 	r.straySnapshots = strays
 	r.strayFiles = s.state.Strays
+	if len(strays)+len(r.strayFiles) > 0 { // else the store removes them
+		r.strayFiles = slices.Concat(r.strayFiles, s.state.Generations)
+	}
 	if s.hasStrayWatermark() { // it goes first, because only the others show that it is a stray
 		r.strayFiles = slices.Insert(r.strayFiles, 0, watermarkName)
 	}

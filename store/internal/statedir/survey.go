@@ -12,9 +12,9 @@ type Survey struct {
 	Flushed uint64
 	// Logs counts Badger's logs of recent writes. A running store has a second one only for a moment.
 	Logs int
-	// Strays are the files and later generations that lie beside the intact state of a clean stop. The paths begin
-	// with Name.
-	Strays []string
+	// Strays and Generations are the files and the other generations that lie beside the intact state of a clean
+	// stop. A stop on a full disk can leave a generation, too. The paths begin with Name.
+	Strays, Generations []string
 }
 
 // Survey leaves out what it cannot read.
@@ -26,7 +26,7 @@ func (l Layout) Survey() (s Survey) {
 	mark, _ := os.ReadFile(filepath.Join(l.GenerationDir(gen), WatermarkName))
 	s.Flushed = parseWatermark(mark)
 	files, _ := listFiles(l.GenerationDir(gen))
-	if s.Strays = l.strays(gen, files); len(s.Strays) > 0 {
+	if s.Strays, s.Generations = l.besideClean(gen, files); len(s.Strays) > 0 {
 		return s
 	}
 	for _, f := range files {
@@ -37,26 +37,25 @@ func (l Layout) Survey() (s Survey) {
 	return s
 }
 
-func (l Layout) strays(gen string, have []listedFile) (paths []string) {
+func (l Layout) besideClean(gen string, have []listedFile) (files, generations []string) {
 	content, _ := os.ReadFile(l.CleanFile())
 	want, err := parseClean(content, gen)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
 	for _, f := range have {
 		if !slices.ContainsFunc(want, func(listed listedFile) bool { return listed.name == f.name }) {
-			paths = append(paths, filepath.Join(Name, gen, f.name))
+			files = append(files, filepath.Join(Name, gen, f.name))
 		}
 	}
-	current, _ := genNumber(gen)
 	gens, _ := l.Generations()
 	for _, other := range gens {
-		if n, _ := genNumber(other); n > current {
-			paths = append(paths, filepath.Join(Name, other))
+		if other != gen {
+			generations = append(generations, filepath.Join(Name, other))
 		}
 	}
-	if len(paths) == 0 || checkHashes(l.GenerationDir(gen), want) != nil { // else CLEAN may be the stray
-		return nil
+	if len(files)+len(generations) == 0 || checkHashes(l.GenerationDir(gen), want) != nil { // CLEAN may be the stray
+		return nil, nil
 	}
-	return paths
+	return files, generations
 }
