@@ -238,3 +238,28 @@ func TestCustomerReturnsAfterEndGroup(t *testing.T) {
 		})
 	}
 }
+
+func TestEndGroupBesideOlderMember(t *testing.T) {
+	rig.PlayOlder(t, raftfsm.Level8, "old")
+	rig.InCluster(t, []string{"a", "b", "old"}, func(t *testing.T, c *rig.Cluster) {
+		s := c.Nodes["a"]
+		r := customers{&rig.Node{T: t, Ctx: t.Context(), Scheduler: s}}
+		r.Must(c.Nodes["old"].Handle("hangs", rig.Busy(time.Hour)))
+		c.Run("old")
+		c.MustPut(chronos.Job{ID: "job", Handler: "hangs"})
+		r.schedule(eachMinute, "a")
+		running := r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		waiting := r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		time.Sleep(2 * time.Second)
+		r.Must(s.EndGroup(r.Ctx, "job", "a"))
+		time.Sleep(2 * time.Second)
+		for attempts, id := range []string{waiting.ID, running.ID} {
+			if x := r.MustExecution(id); x.Status != chronos.StatusCanceled || x.Attempt != attempts {
+				t.Errorf("%s after %d attempts, want %d", x.Status, x.Attempt, attempts)
+			}
+		}
+		if level := s.Status().Level; level > 8 {
+			t.Errorf("the level is %d", level)
+		}
+	})
+}
