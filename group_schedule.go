@@ -196,13 +196,13 @@ func (s *Scheduler) schedulesOf(job string) groupschedules.OfJob {
 }
 
 // reschedule is bridge.Bridge.Reschedule.
-func (s *Scheduler) reschedule(ctx context.Context, job, group, text string, payload []byte) (former string, err error) {
+func (s *Scheduler) reschedule(ctx context.Context, job, group, text string, payload []byte, drop ...string) (former string, err error) {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {
 		return "", err
 	}
 	former, err = s.schedulesOf(job).Edit(ctx, c, group, func(old string) (groupschedules.Request, error) {
-		builder, err := bridge.EditedSchedule(old, text)
+		builder, err := bridge.EditedSchedule(old, text, drop...)
 		if err != nil {
 			return groupschedules.Request{}, invalid("schedule", "%v", err)
 		}

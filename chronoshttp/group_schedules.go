@@ -29,7 +29,7 @@ var groupScheduleRoutes = []route{
 		header: []param{headerRequestID}, body: scheduleGroupJSON{}, status: http.StatusOK, result: scheduledJSON{}, run: scheduleGroup,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:reschedule", action: ActionTrigger, name: "rescheduleGroup", doc: "Change the schedule of a group, and keep its payload and time zone unless the body has others; 404 if it has no schedule",
+		method: "POST", path: base + "/jobs/{id}:reschedule", action: ActionTrigger, name: "rescheduleGroup", doc: "Change the schedule of a group, and keep its payload, its time zone and the options that choose its days, unless the body has others; 404 if it has no schedule",
 		query: []param{paramNote}, header: []param{headerRequestID}, body: rescheduleJSON{}, status: http.StatusOK, result: rescheduledJSON{}, run: rescheduleGroup,
 	},
 	{

@@ -122,3 +122,22 @@ func TestWeekAheadHasSchedulesOfGroups(t *testing.T) {
 		equal(t, "estimate", fmt.Sprint(week.Total, week.Busiest[0].Count, len(week.Cut), week.Complete, week.Sampled), "5003 5003 1 false true")
 	})
 }
+
+func TestEndGroupNeedsTheActionsOfItsParts(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "digest", Handler: "ok"})
+		r.schedule("ann", "@daily", "news")
+		const path = digestPath + ":end-group"
+		parts := map[Action]bool{ActionCancel: true, ActionRedrive: true, ActionResume: true}
+		for lacking := range parts {
+			r.as(allowing(func(a Access) bool { return a.Action != lacking })).call("POST", path, groupJSON{"ann"}).want(http.StatusForbidden)
+		}
+		r.call("POST", path, `{}`).problem(http.StatusBadRequest, codeInvalid, "group")
+		equal(t, "payload after the refusals", r.payloadOfAnn(), "news")
+		r.as(allowing(func(a Access) bool { return parts[a.Action] && a.Job == "digest" })).call("POST", path, groupJSON{"ann"}).want(http.StatusNoContent)
+		r.call("GET", digestPath+":schedule?group=ann", nil).want(http.StatusNotFound)
+		for kind, want := range map[string]int{"group.unscheduled": 1, "group.paused": 0, "group.resumed": 0} {
+			equal(t, kind, len(decode[notableChangesJSON](r.get(base+"/changes:notable?kind="+kind)).Items), want)
+		}
+	})
+}

@@ -16,6 +16,7 @@ type rescheduleJSON struct {
 	Payload       *string         `json:"payload,omitempty" doc:"a new payload, if it is text; empty: the job's; default: the group keeps its payload. Below feature level 8, the call writes that payload back, so it can overwrite one that the program stores at the same moment"`
 	PayloadJSON   json.RawMessage `json:"payload_json,omitempty" doc:"the same as any JSON value: what a function of chronos.Define decodes"`
 	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"the same if it is no text"`
+	Drop          []string        `json:"drop,omitempty" doc:"the options to remove. Unless the text has other values, the group keeps from, until and except, and with a cron expression also short, every, business-day, roll, holidays and not. 400 if it cannot keep one"`
 }
 
 // rescheduledJSON is the answer to an edit.
@@ -25,7 +26,8 @@ type rescheduledJSON struct {
 	Schedule string    `json:"schedule,omitempty" doc:"as it is stored; only a caller who may read the job gets more than group and next_due"`
 	InWords  string    `json:"schedule_in_words,omitempty" doc:"when it is due, in plain English"`
 	Former   string    `json:"former,omitempty" doc:"the schedule before the edit; absent in the answer to a repeat"`
-	Dropped  []string  `json:"dropped,omitempty" doc:"the options of the former schedule that this one lacks, such as until=2027-12-31"`
+	Dropped  []string  `json:"dropped,omitempty" doc:"the options of the former schedule that this one lacks, such as jitter=30s"`
+	Kept     []string  `json:"kept,omitempty" doc:"the options of the former schedule that were added to the text"`
 }
 
 func rescheduleGroup(c *call) error {
@@ -33,14 +35,17 @@ func rescheduleGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	g, err := scheduleGroupJSON(body).parse("")
+	if err := bridge.CheckDrop(body.Drop); err != nil {
+		return invalid("drop", err.Error())
+	}
+	g, err := scheduleGroupJSON{body.Group, body.Schedule, body.Payload, body.PayloadJSON, body.PayloadBase64}.parse("")
 	if err != nil {
 		return err
 	}
 	mayRead := c.canRead(c.id)
 	former := ""
 	err = c.once(func() (err error) {
-		former, err = bridge.Of(c.sched()).Reschedule(c.ctx, c.id, g.Group, body.Schedule, g.Payload)
+		former, err = bridge.Of(c.sched()).Reschedule(c.ctx, c.id, g.Group, body.Schedule, g.Payload, body.Drop...)
 		return err
 	})
 	if err != nil {
@@ -56,6 +61,7 @@ func rescheduleGroup(c *call) error {
 		out.InWords = stored.Schedule.Describe()
 		out.Former = former
 		out.Dropped = bridge.DroppedOptions(former, out.Schedule)
+		out.Kept = bridge.KeptOptions(body.Schedule, out.Schedule)
 	}
 	return c.send(out)
 }
@@ -66,10 +72,15 @@ func (c *call) previewEdit(job, group, text string) (s chronos.Schedule, dropped
 	if err != nil {
 		return s, nil, err
 	}
+	drop := c.params("drop")
+	if err := bridge.CheckDrop(drop); err != nil {
+		return s, nil, invalid("drop", err.Error())
+	}
 	old := stored.Schedule.String()
-	edited, err := bridge.EditedSchedule(old, text)
+	edited, err := bridge.EditedSchedule(old, text, drop...)
 	if err != nil {
 		return s, nil, invalid("schedule", err.Error())
 	}
+	edited = edited.AllowingEarlyEnd()
 	return chronos.Cron(edited.String()), bridge.DroppedOptions(old, edited.String()), nil
 }

@@ -42,7 +42,7 @@ func TestRescheduleKeepsZoneAndPayload(t *testing.T) {
 			{nine, "@at 2050-01-01T00:00:00Z", inBerlin + "@at 2050-01-01T00:00:00Z", ""},
 			{nine + " | @at 2050-01-01T00:00:00Z", "0 10 * * *", inBerlin + "0 10 * * *", ""},
 			{nine + " | 0 5 * * *", "TZ=Asia/Tokyo 0 10 * * *", "CRON_TZ=Asia/Tokyo 0 10 * * *", ""},
-			{"0 9 * * *; until=2050-01-01; jitter=1s", "0 10 * * *; jitter=2s", "0 10 * * *; jitter=2s", "until=2050-01-01"},
+			{"0 9 * * *; until=2050-01-01; jitter=1s", "0 10 * * *", "0 10 * * *; until=2050-01-01", "jitter=1s"},
 		} {
 			r.schedule("ann", c.old, "news")
 			preview := decode[schedulePreviewJSON](r.call("POST", previewOfAnn, scheduleJSON{c.text}).want(http.StatusOK))
@@ -130,6 +130,51 @@ func TestRescheduleUndoesNoConcurrentChange(t *testing.T) {
 			equal(t, "payload", r.payloadOfAnn(), "new")
 			duringEdit("@weekly", func() { r.call("POST", digestPath+":unschedule", groupJSON{"ann"}) })
 			r.get(digestPath + ":schedule?group=ann").want(http.StatusNotFound)
+		}
+	})
+}
+
+func TestRescheduleKeepsTheDays(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "digest", Handler: "ok"})
+		const days = "; until=2050-01-01; short=last; except=12-31"
+		const quarterly = "; every=3 months from 2000-01-01; business-day=2; holidays=01-01"
+		const refused = ""
+		for _, c := range []struct{ old, text, drop, want string }{
+			{"0 12 31 * *" + days, "0 9 31 * *", "", "0 9 31 * *" + days},
+			{"0 12 31 * *" + days, "0 9 1 * * | 0 9 2 * *", "", "0 9 1 * *" + days + " | 0 9 2 * *" + days},
+			{"0 12 31 * *" + days, "0 9 31 * *", "until except", "0 9 31 * *; short=last"},
+			{"0 12 31 * *" + days, "0 9 31 * *; until=2040-01-01T00:00:00Z; short=skip", "", "0 9 31 * *; until=2040-01-01T00:00:00Z; except=12-31"},
+			{"0 12 31 * *" + days, "@every 1h", "", "@every 1h0m0s; until=2050-01-01; except=12-31"},
+			{"0 12 31 * *" + days, "@after 1h", "", refused},
+			{"0 12 31 * *" + days, "0 9 31 * *", "untill", refused},
+			{"0 12 31 * *" + days, "0 9 31 * *" + days, "until", refused},
+			{"0 12 * * *" + quarterly, "0 9 * * *", "", "0 9 * * *" + quarterly},
+			{"0 12 1 * *; until=1999-01-01", "0 9 1 * *", "", "0 9 1 * *; until=1999-01-01"},
+			{"0 12 1 * *; until=2050-01-01 | 0 12 2 * *", "0 9 1 * *", "", refused},
+			{"0 12 1 * *; until=2050-01-01 | 0 12 2 * *", "0 9 1 * *; until=2050-01-01 | 0 9 2 * *", "", "0 9 1 * *; until=2050-01-01 | 0 9 2 * *"},
+			// The run of a bound's day stays on its side of the bound.
+			{"0 12 1 * *; until=2050-03-01T11:59:59Z", "0 9 1 * *", "", "0 9 1 * *; until=2050-02-28T23:59:59Z"},
+			{inBerlin + "0 12 1 * *; until=2050-03-01T10:59:59Z", "0 9 1 * *", "", inBerlin + "0 9 1 * *; until=2050-02-28T22:59:59Z"},
+			{"0 12 1 * *; until=2050-03-01T11:59:59Z", "0 15 1 * *", "", "0 15 1 * *; until=2050-03-01T11:59:59Z"},
+			{"0 12 2 * *; until=2050-03-01T11:59:59Z", "0 9 1 * *", "", "0 9 1 * *; until=2050-03-01T11:59:59Z"},
+			{"0 12 1 * *; until=2050-03-01T12:00:00Z", "0 9 1 * *", "", "0 9 1 * *; until=2050-03-01T12:00:00Z"},
+			{"0 12 1 * *; from=2050-03-01T12:00:00Z", "0 9 1 * *", "", "0 9 1 * *; from=2050-03-01T00:00:00Z"},
+			{"0 12 1 * *; from=2000-02-01; until=2000-02-01T11:59:59Z", "0 9 1 2 *", "", "0 9 1 2 *; until=2000-01-31T23:59:59Z"},
+			{"0 12 1 * *", "0 9 1 * *; until=2050-03-01T11:59:59Z", "", "0 9 1 * *; until=2050-03-01T11:59:59Z"},
+		} {
+			_, err := r.s.Schedule(t.Context(), "digest", "ann", chronos.Cron(c.old), nil)
+			equal(t, "error", err, nil)
+			drop := strings.Fields(c.drop)
+			preview := r.call("POST", strings.Join(append([]string{previewOfAnn}, drop...), "&drop="), scheduleJSON{c.text})
+			edit := r.call("POST", digestPath+":reschedule", rescheduleJSON{Group: "ann", Schedule: c.text, Drop: drop})
+			if c.want == refused {
+				preview.want(http.StatusBadRequest)
+				edit.want(http.StatusBadRequest)
+				continue
+			}
+			equal(t, "preview of "+c.text, decode[schedulePreviewJSON](preview.want(http.StatusOK)).Schedule, c.want)
+			equal(t, c.text, decode[rescheduledJSON](edit.want(http.StatusOK)).Schedule, c.want)
 		}
 	})
 }

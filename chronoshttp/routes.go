@@ -288,6 +288,7 @@ var otherRoutes = []route{
 		query: []param{
 			{name: "job", kind: "string", doc: "the ID from which H gets its values; the job need not exist"},
 			{name: "group", kind: "string", doc: "with job: preview what :reschedule stores for this group; 404 if it has no schedule"},
+			{name: "drop", kind: "string", many: true, doc: "with group: as in the body of :reschedule"},
 			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 5"},
 		},
 	},

@@ -23,6 +23,7 @@ type schedulePreviewJSON struct {
 	Warnings  []string    `json:"warnings,omitempty" doc:"what is valid, but probably not meant"`
 	Refused   string      `json:"refused,omitempty" doc:"why only a job that has this schedule already can be put with it"`
 	Dropped   []string    `json:"dropped,omitempty" doc:"with group: the options of its present schedule that this one lacks"`
+	Kept      []string    `json:"kept,omitempty" doc:"with group: the options of its present schedule that were added to the text"`
 }
 
 // previewSchedule explains a schedule. It reads only the schedule of a group, in the job that Authorize has allowed.
@@ -50,6 +51,7 @@ func previewSchedule(c *call) error {
 		}
 	}
 	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s}), Dropped: dropped}
+	out.Kept = bridge.KeptOptions(body.Schedule, out.Schedule)
 	out.Warnings, out.Refused = bridge.ReviewSchedule(body.Schedule)
 	s = s.HashKey(store.SeriesID(cmp.Or(c.param("job"), "preview"), group))
 	if err := s.Err(); err != nil {

@@ -128,7 +128,7 @@ func (c *command) root() *cobra.Command {
 	root.AddCommand(
 		c.statusCommand(), c.kindsCommand(), c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.changesCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.retryCommand(), c.dismissCommand(), c.cancelCommand(),
 		c.pauseCommand(), c.resumeCommand(), c.pausedGroupsCommand(), c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
-		c.schedulesCommand(), c.scheduleCommand(), c.unscheduleCommand(), c.eraseCommand(), c.recoverCommand(), c.membersCommand(),
+		c.schedulesCommand(), c.scheduleCommand(), c.unscheduleCommand(), c.endGroupCommand(), c.eraseCommand(), c.recoverCommand(), c.membersCommand(),
 	)
 	// Make --help wrap the flags at 80 columns, and end with the exit codes.
 	cobra.AddTemplateFunc("wrappedFlags", func(f *pflag.FlagSet) string { return strings.TrimRight(f.FlagUsagesWrapped(80), "\n") })

@@ -1,6 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,28 +18,35 @@ func (b *bank) subscribe(group, text string) {
 
 func TestScheduleKeepsTheZone(t *testing.T) {
 	inBank(t, chronos.Job{}, func(t *testing.T, b *bank) {
-		const old = "CRON_TZ=Europe/Berlin 0 9 * * *; until=2001-01-01"
+		const old = "CRON_TZ=Europe/Berlin 0 9 * * *; until=2001-01-01; jitter=1s"
 		const edit = "schedule book @daily --group ann"
 		wantStored := func(payload string) {
 			t.Helper()
 			g, err := b.r.ScheduleOf(b.r.Ctx, "book", "ann")
-			if string(g.Payload) != payload || g.Schedule.String() != "CRON_TZ=Europe/Berlin @daily" {
+			if string(g.Payload) != payload || g.Schedule.String() != "CRON_TZ=Europe/Berlin @daily; until=2001-01-01" {
 				t.Errorf("%s, %q, %v", g.Schedule, g.Payload, err)
 			}
 		}
 		b.subscribe("ann", old)
-		b.says(exitDone, edit, "23:00:00", "schedule: At 00:00", "was: "+old, "drops until=2001-01-01")
+		b.says(exitDone, edit, "23:00:00", "schedule: At 00:00", "was: "+old, "drops jitter=1s", "kept: until=2001-01-01")
 		wantStored("of ann")
 		b.says(exitDone, "changes", `schedule: was "`+old)
 		older := b.withoutRoute(":reschedule")
+		previous := *b.terminal
+		previous.transport = withoutDrop{b.transport}
+		previous.says(exitDone, edit, "kept: until")
+		wantStored("of ann")
 		older.says(exitFailed, edit, "--payload-file")
-		for _, w := range []*terminal{b.terminal, older} {
+		for _, w := range []*terminal{b.terminal, older, &previous} {
 			for _, payload := range []string{"new\xff", ""} {
 				b.subscribe("ann", old)
 				w.in = payload
-				w.says(exitDone, edit+" --payload-file -", "was: "+old, "drops until")
+				w.says(exitDone, edit+" --payload-file -", "was: "+old, "drops jitter", "kept: until")
 				wantStored(payload)
 			}
+			w.says(exitDone, edit+" --payload-file - --drop until", "!kept", "!Warning")
+			w.says(exitDone, "schedules book --json --group ann", "!until")
+			w.says(exitUsage, edit+" --drop untill", "from, until")
 			w.says(exitDone, "schedule book @daily --group anm", "had no schedule", "UTC")
 			w.says(exitDone, "unschedule book --group anm", "was: @daily")
 			w.says(exitFailed, "schedule boko @daily --group ann", "does not exist")
@@ -74,5 +85,53 @@ func TestWhyOfAGroup(t *testing.T) {
 		b.says(exitDone, "why book --group ann", "chronos resume book", "!Nothing keeps")
 		b.says(exitUsage, "why book --group=", "is empty")
 		b.says(exitUsage, "why book:1 --group ann", "--group")
+	})
+}
+
+// withoutDrop plays a server whose :reschedule lacks the field drop. It takes the text as it is.
+type withoutDrop struct{ http.RoundTripper }
+
+func (w withoutDrop) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !strings.HasSuffix(r.URL.Path, ":reschedule") {
+		return w.RoundTripper.RoundTrip(r)
+	}
+	body, _ := io.ReadAll(r.Body)
+	body = bytes.Replace(body, []byte(`"drop"`), []byte(`"unknown"`), 1)
+	if !bytes.Contains(body, []byte("until=")) {
+		body = append([]byte(`{"drop":["until"],`), body[1:]...)
+	}
+	r = r.Clone(r.Context())
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	r.ContentLength = int64(len(body))
+	return w.RoundTripper.RoundTrip(r)
+}
+
+func TestEndGroup(t *testing.T) {
+	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
+		b.subscribe("ann", "@hourly")
+		time.Sleep(61 * time.Minute)
+		b.says(exitDone, "trigger book --group ann")
+		b.says(exitUsage, "end-group book", "needs --group")
+		b.says(exitUsage, "end-group book --group=", "is empty")
+		b.says(exitFailed, "end-group boko --group ann", "does not exist")
+		b.says(exitDone, "end-group book --group anm", "Check the name")
+		b.says(exitDone, "end-group book --group ann", "is ended", "was: @hourly", "canceled 1 run", "!Warning")
+		b.says(exitDone, "end-group book --group ann --json", `"group":"ann"`, "!Warning")
+		b.says(exitDone, "why book --group ann", "!redrive", "!paused")
+	})
+}
+
+func TestNoAdviceRedrivesBeyondUntil(t *testing.T) {
+	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
+		b.subscribe("ann", "@hourly")
+		time.Sleep(61 * time.Minute)
+		id := b.r.Ledger("book")[0].ID
+		b.says(exitDone, "why "+id, "redrive "+id)
+		b.subscribe("ann", "@hourly; until=2000-01-01T00:59:59Z")
+		time.Sleep(2 * time.Minute)
+		for _, subject := range []string{"book", "book --group ann", id} {
+			b.says(exitDone, "why "+subject, "!redrive "+id, "!redrive book --wait")
+		}
+		b.says(exitFailed, "redrive book", "no failed run")
 	})
 }

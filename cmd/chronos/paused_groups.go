@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronos-go/chronos/store"
+
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
@@ -58,7 +60,7 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 			case c.json:
 				err = c.printItems(items, &more)
 			case group != "":
-				err = c.printPauseOfGroup(a, args[0], group, items)
+				err = c.printPauseOfGroup(cmd.Context(), a, args[0], group, items)
 			default:
 				t, readErr := c.pausedGroupsTable(items)
 				err = c.printTable(t, readErr, args[0]+" has no paused group", more)
@@ -83,9 +85,9 @@ func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*t
 	})
 }
 
-func (c *command) printPauseOfGroup(a *api, jobID, group string, items iter.Seq2[json.RawMessage, error]) error {
+func (c *command) printPauseOfGroup(ctx context.Context, a *api, jobID, group string, items iter.Seq2[json.RawMessage, error]) error {
 	e := &explanation{command: c, job: job{ID: jobID}, programStopped: a.programStopped}
-	if err := eachItem(items, e.aboutPausedGroup); err != nil {
+	if err := eachItem(items, func(g pausedGroup) error { return e.aboutPausedGroup(ctx, a, g) }); err != nil {
 		return err
 	}
 	if len(e.findings) == 0 {
@@ -161,12 +163,12 @@ func (e *explanation) aboutPausedGroups(ctx context.Context, a *api) error {
 				return err
 			}
 		}
-		return e.aboutPausedGroup(g)
+		return e.aboutPausedGroup(ctx, a, g)
 	})
 }
 
 // aboutPausedGroup says why a group is paused, and what ends that.
-func (e *explanation) aboutPausedGroup(g pausedGroup) error {
+func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGroup) error {
 	advice := func(text string) string {
 		if e.programStopped { // the commands need a running program
 			return noAdvice
@@ -176,7 +178,16 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 	text := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt))
 	resume := advice(groupCommand("resume", e.job.ID, g.Group))
 	x := g.Failure
+	hasLeft, err := a.outlastsSchedule(ctx, x)
 	switch {
+	case err != nil:
+		return err
+	case hasLeft:
+		e.addBlocker("group-failed", resume, "%s, because a run has failed. Its schedule has ended, so go on without it.", text)
+		return nil
+	case g.PauseNote == store.EndingNote:
+		e.addBlocker("group-paused", advice(groupCommand("end-group", e.job.ID, g.Group)), "%s, because EndGroup has not finished.", text)
+		return nil
 	case x != nil:
 		e.addBlocker("group-failed", advice("fix the cause, then: chronos redrive "+x.ID),
 			"%s, because a run has failed: %s A redrive puts it back at the head of the group, and ends the pause.", text, sentence(cmp.Or(firstLine(x.Error), x.Status)))

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -143,7 +144,7 @@ func (a *api) unresolvedFailures(ctx context.Context, scope url.Values, keepsPay
 	failures := maps.Clone(scope)
 	failures["status"] = unsuccessful
 	err = onlyUnrepaired(failures, func(query url.Values) (err error) {
-		failed, err = a.runs(ctx, query, failuresMax)
+		failed, err = a.wantedRuns(ctx, query, failuresMax)
 		return err
 	})
 	if err != nil {
@@ -174,4 +175,27 @@ func (a *api) unresolvedFailures(ctx context.Context, scope url.Values, keepsPay
 		}
 	}
 	return unresolved, nil
+}
+
+// wantedRuns is runs without those whose schedule is gone or has ended before them, if the server can tell.
+func (a *api) wantedRuns(ctx context.Context, query url.Values, limit int) ([]run, error) {
+	found, err := a.runs(ctx, with(query, "wanted", "true"), limit)
+	if isUnknownCall(err) {
+		return a.runs(ctx, query, limit)
+	}
+	return found, err
+}
+
+// outlastsSchedule reports whether a failed run's schedule is gone or has ended before it. No advice may redrive it then.
+func (a *api) outlastsSchedule(ctx context.Context, x *run) (bool, error) {
+	if x == nil || x.Origin != "schedule" || !slices.Contains(unsuccessful, x.Status) {
+		return false, nil
+	}
+	due := x.Due.Format(time.RFC3339Nano)
+	query := url.Values{"job": {x.Job}, "origin": {x.Origin}, "from": {due}, "to": {due}}
+	if x.Group != "" {
+		query.Set("group", x.Group)
+	}
+	wanted, err := a.wantedRuns(ctx, query, 1)
+	return len(wanted) == 0, err
 }

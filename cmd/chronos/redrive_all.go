@@ -138,7 +138,7 @@ func (c *command) reportLeftOut(b batch) (err error) {
 		err = c.say("%s dismissed, and left out; --dismissed selects such runs.", runsAre(count{N: b.dismissed}))
 	}
 	if err == nil && b.unwanted > 0 {
-		err = c.paragraph(runsAre(count{N: b.unwanted})+" left out: skipped on purpose, backfilled, or of a schedule that is gone. To run one anyway, name its ID from: chronos runs -v", "")
+		err = c.paragraph(runsAre(count{N: b.unwanted})+" left out: skipped on purpose, backfilled, or of a schedule that is gone or has ended. To run one anyway, name its ID from: chronos runs -v", "")
 	}
 	return err
 }

@@ -3,10 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,27 +21,33 @@ import (
 // scheduleCommand sets the schedule of a group.
 func (c *command) scheduleCommand() *cobra.Command {
 	var group, payloadFile string
+	var drop []string
 	cmd := &cobra.Command{
 		Use: "schedule JOB EXPRESSION --group GROUP", Short: "Give a group its own schedule, or change it",
 		Long: `Give a group its own schedule in a job, or change it. "chronos next" tries an
 expression out.
 
 The group keeps its time zone unless the expression names one, as with
-CRON_TZ=UTC, and its payload unless you give --payload-file. Repeat the options
-that it should keep, such as "; until=2027-12-31".
+CRON_TZ=UTC, and its payload unless you give --payload-file. It also keeps the
+options that choose its days, such as until, short and except, unless the
+expression has other values or you name them with --drop.
 
 By default, a new schedule is in UTC, and uses the payload of the job.`,
-		Example: `  chronos schedule digest '0 9 * * MON' --group ann --payload-file ann.json`,
-		Args:    takes("the ID of a job and a schedule in quotes", 2, 2), ValidArgsFunction: c.completeJobs,
+		Example: `  chronos schedule digest '0 9 * * MON' --group ann --payload-file ann.json
+  chronos schedule bill '0 9 1 * *' --group ann --drop until`,
+		Args: takes("the ID of a job and a schedule in quotes", 2, 2), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(requireGroup(cmd, group, args[0]), refuseEmptyFilters(cmd, nil, "payload-file")); err != nil {
 				return err
+			}
+			if err := bridge.CheckDrop(drop); err != nil {
+				return usageError("--drop " + err.Error())
 			}
 			a, err := c.connectToServer()
 			if err != nil {
 				return err
 			}
-			req := scheduleRequest{job: args[0], group: group, text: args[1], hasPayload: payloadFile != ""}
+			req := scheduleRequest{job: args[0], group: group, text: args[1], drop: drop, hasPayload: payloadFile != ""}
 			if req.hasPayload {
 				if req.payload, err = c.readFile(payloadFile); err != nil {
 					return err
@@ -59,6 +65,7 @@ By default, a new schedule is in UTC, and uses the payload of the job.`,
 	}
 	cmd.Flags().StringVar(&group, "group", "", "the `GROUP`, such as a customer")
 	cmd.Flags().StringVar(&payloadFile, "payload-file", "", "`FILE` with the payload of its runs; - is standard input")
+	cmd.Flags().StringSliceVar(&drop, "drop", nil, "remove these `OPTIONS` of its schedule, such as until,except")
 	c.addRaiseLevel(cmd)
 	return cmd
 }
@@ -68,6 +75,7 @@ type scheduleRequest struct {
 	job, group, text string
 	payload          []byte
 	hasPayload       bool
+	drop             []string
 }
 
 // scheduleResult is what "chronos schedule" has done. A user who may not read the job does not learn the stored schedules.
@@ -78,18 +86,31 @@ type scheduleResult struct {
 	InWords  string    `json:"schedule_in_words,omitempty"`
 	Former   string    `json:"former,omitempty"`
 	Dropped  []string  `json:"dropped,omitempty"`
+	Kept     []string  `json:"kept,omitempty"`
 	Created  bool      `json:"created,omitempty"`
 }
 
-// schedule edits the schedule of a group, or creates it.
-func (a *api) schedule(ctx context.Context, req scheduleRequest) (done scheduleResult, err error) {
-	body := map[string]string{"group": req.group, "schedule": req.text}
-	if len(req.payload) > 0 {
-		body["payload_base64"] = base64.StdEncoding.EncodeToString(req.payload)
-	} else if req.hasPayload {
-		body["payload"] = ""
+// rescheduleBody is the body of :reschedule.
+type rescheduleBody struct {
+	Group    string   `json:"group"`
+	Schedule string   `json:"schedule"`
+	Text     *string  `json:"payload,omitempty"`
+	Binary   []byte   `json:"payload_base64,omitempty"`
+	Drop     []string `json:"drop,omitzero"`
+}
+
+func (a *api) reschedule(ctx context.Context, req scheduleRequest, drop []string) (done scheduleResult, err error) {
+	body := rescheduleBody{Group: req.group, Schedule: req.text, Binary: req.payload, Drop: drop}
+	if req.hasPayload && len(req.payload) == 0 {
+		body.Text = new(string)
 	}
 	err = a.call(ctx, http.MethodPost, jobPath(req.job, ":reschedule"), body, &done)
+	return done, err
+}
+
+// schedule edits the schedule of a group, or creates it.
+func (a *api) schedule(ctx context.Context, req scheduleRequest) (scheduleResult, error) {
+	done, err := a.reschedule(ctx, req, append([]string{}, req.drop...)) // a server that keeps no options refuses even an empty list
 	switch {
 	case isUnknownCall(err):
 		return a.scheduleOnOlderServer(ctx, req)
@@ -99,34 +120,61 @@ func (a *api) schedule(ctx context.Context, req scheduleRequest) (done scheduleR
 	return done, err
 }
 
-// scheduleOnOlderServer reads the zone and the payload to keep, because the server can only replace a whole schedule.
+// scheduleOnOlderServer reads the zone and the options to keep, because the server would drop them.
 func (a *api) scheduleOnOlderServer(ctx context.Context, req scheduleRequest) (done scheduleResult, err error) {
 	old, err := a.currentSchedule(ctx, schedulePath(req.job, req.group)+"&payloads="+strconv.FormatBool(!req.hasPayload))
 	var refused *apiError
 	switch {
-	case req.hasPayload && errors.As(err, &refused) && refused.Status == http.StatusForbidden:
-		return a.replaceSchedule(ctx, req) // the report names the zone
+	case errors.As(err, &refused) && refused.Status == http.StatusForbidden:
+		return a.editOnOlderServer(ctx, req, nil)
 	case err != nil:
 		return done, err
 	case old == nil:
 		return a.createSchedule(ctx, req)
-	case !req.hasPayload && old.PayloadHidden:
-		return done, errors.New("not done: the schedule has a payload that you may not read, and this server would lose it; give it with --payload-file, or deploy the program with a newer chronoshttp")
-	case !req.hasPayload:
-		req.payload = append([]byte(old.Text), old.Binary...)
 	}
-	edited, err := bridge.EditedSchedule(old.Schedule, req.text)
+	edited, err := bridge.EditedSchedule(old.Schedule, req.text, req.drop...)
 	if err != nil {
 		return done, fmt.Errorf("the schedule %w", err)
 	}
 	if err := edited.Err(); err != nil {
 		return done, err
 	}
-	req.text = edited.String()
-	done, err = a.replaceSchedule(ctx, req)
+	kept := bridge.KeptOptions(req.text, edited.String())
+	req.text = namingUTC(edited.String())
+	done, err = a.editOnOlderServer(ctx, req, old)
 	done.Former = old.Schedule
 	done.Dropped = bridge.DroppedOptions(old.Schedule, req.text)
+	done.Kept = kept
 	return done, err
+}
+
+// namingUTC names the zone in each rule of a stored text, because :reschedule would give the others the group's.
+func namingUTC(text string) string {
+	rules := strings.Split(text, " | ")
+	for i, rule := range rules {
+		if !strings.HasPrefix(rule, "CRON_TZ=") {
+			rules[i] = "CRON_TZ=UTC " + rule
+		}
+	}
+	return strings.Join(rules, " | ")
+}
+
+// editOnOlderServer stores a text, and keeps the payload even if the server can only replace a whole schedule. old is
+// nil if the user may not read it.
+func (a *api) editOnOlderServer(ctx context.Context, req scheduleRequest, old *groupSchedule) (scheduleResult, error) {
+	done, err := a.reschedule(ctx, req, nil)
+	switch {
+	case !isUnknownCall(err) && isNotFound(err) && old == nil:
+		return a.createSchedule(ctx, req)
+	case !isUnknownCall(err):
+		return done, err
+	case req.hasPayload:
+	case old == nil || old.PayloadHidden:
+		return done, errors.New("not done: the schedule has a payload that you may not read, and this server would lose it; give it with --payload-file, or deploy the program with a newer chronoshttp")
+	default:
+		req.payload = append([]byte(old.Text), old.Binary...)
+	}
+	return a.replaceSchedule(ctx, req)
 }
 
 func (a *api) createSchedule(ctx context.Context, req scheduleRequest) (scheduleResult, error) {
@@ -158,8 +206,12 @@ func (c *command) reportScheduled(req scheduleRequest, done scheduleResult) erro
 	} else if done.Created {
 		c.warn("Note: group %s had no schedule.", group)
 	}
-	if len(done.Dropped) > 0 {
-		c.warn("Warning: the new schedule drops %s. To keep an option, repeat the command with it after a semicolon.", strings.Join(done.Dropped, "; "))
+	unasked := slices.DeleteFunc(slices.Clone(done.Dropped), func(option string) bool {
+		name, _, _ := strings.Cut(option, "=")
+		return slices.Contains(req.drop, name)
+	})
+	if len(unasked) > 0 {
+		c.warn("Warning: the new schedule drops %s. To keep an option, repeat the command with it after a semicolon.", strings.Join(unasked, "; "))
 	}
 	if c.json {
 		return c.printJSON(done)
@@ -174,6 +226,9 @@ func (c *command) reportScheduled(req scheduleRequest, done scheduleResult) erro
 	var details []string
 	if done.InWords != "" {
 		details = append(details, "schedule: "+escapeUnprintable(done.InWords))
+	}
+	if len(done.Kept) > 0 {
+		details = append(details, "kept: "+escapeUnprintable(strings.Join(done.Kept, "; "))+" (--drop removes an option)")
 	}
 	if done.Former != "" {
 		details = append(details, "was: "+escapeUnprintable(done.Former))

@@ -12,7 +12,8 @@ func (c *command) unscheduleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "unschedule JOB --group GROUP", Short: "Remove the schedule of a group",
 		Long: `Remove the schedule of a group with its payload, and cancel its due times that
-have not started. To stop it only for a while, use "chronos pause --group".`,
+have not started. To stop it only for a while, use "chronos pause --group". For
+a customer who leaves, use "chronos end-group".`,
 		Example: `  chronos unschedule digest --group customer/4711`,
 		Args:    needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {

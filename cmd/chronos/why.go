@@ -189,6 +189,11 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		e.aboutPause()
 	}
 	e.aboutRun(x)
+	if hasLeft, err := a.outlastsSchedule(ctx, &x); err != nil {
+		return nil, err
+	} else if hasLeft {
+		e.findings[len(e.findings)-1].Do = noAdvice
+	}
 	if err := e.aboutLineOfRun(ctx, a, x); err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 		pauses := a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
 		err := eachItem(pauses, func(p pausedGroup) error {
 			g.isPausedByPerson = p.isByPerson()
-			return e.aboutPausedGroup(p)
+			return e.aboutPausedGroup(ctx, a, p)
 		})
 		if err != nil {
 			return nil, err

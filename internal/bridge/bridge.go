@@ -33,7 +33,7 @@ type Bridge struct {
 	BackupOwnState func(context.Context, io.Writer) error
 	// Reschedule changes the schedule of a group to what [EditedSchedule] makes of a text, and returns the former
 	// schedule. With a nil payload, the group keeps its own. It returns ErrNotFound if the group has no schedule.
-	Reschedule func(ctx context.Context, job, group, text string, payload []byte) (former string, err error)
+	Reschedule func(ctx context.Context, job, group, text string, payload []byte, drop ...string) (former string, err error)
 	// CountLateRuns returns how many runs RedriveAll makes of a record that never ran, unless Job.MaxRuns stops it. from
 	// and to are those of its Query.
 	CountLateRuns func(id string, from, to time.Time) (int, error)

@@ -9,9 +9,45 @@ import (
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// EditedSchedule returns the schedule that a text means for a group whose schedule is old: a text that names no zone
-// keeps that of old. The error says why there is no zone to keep. The result carries the mistakes of the text itself.
-func EditedSchedule(old, text string) (schedule.Builder, error) {
+// EditedSchedule returns the schedule that a text means for a group whose schedule is old. It keeps the zone of old, and
+// the options that choose its days, unless the text has others or drop names them. The error says what cannot be kept.
+// The result carries the mistakes of the text itself.
+func EditedSchedule(old, text string, drop ...string) (schedule.Builder, error) {
+	edited, err := inZoneOf(old, text)
+	if err != nil {
+		return edited, err
+	}
+	for _, name := range drop {
+		if strings.Contains(edited.String(), "; "+name+"=") {
+			return edited, fmt.Errorf("has %s=, which it is also to drop", name)
+		}
+	}
+	if strings.Contains(text, "short=skip") { // the default leaves no trace in a rule
+		drop = append(slices.Clip(drop), "short")
+	}
+	return edited.Keeping(schedule.CronBuilder(old), drop)
+}
+
+// CheckDrop refuses a name that is no option which EditedSchedule keeps.
+func CheckDrop(drop []string) error {
+	for _, name := range drop {
+		if !slices.Contains(schedule.KeptOptions(), name) {
+			return fmt.Errorf("has %.40q; the options to drop are %s", name, strings.Join(schedule.KeptOptions(), ", "))
+		}
+	}
+	return nil
+}
+
+// KeptOptions returns the options that EditedSchedule has added to a text.
+func KeptOptions(text, edited string) []string {
+	return slices.DeleteFunc(DroppedOptions(edited, schedule.CronBuilder(text).String()), func(option string) bool {
+		name, _, _ := strings.Cut(option, "=")
+		return !slices.Contains(schedule.KeptOptions(), name)
+	})
+}
+
+// inZoneOf returns the schedule of a text, in the zone of old unless it names one.
+func inZoneOf(old, text string) (schedule.Builder, error) {
 	edited := schedule.CronBuilder(text)
 	zones := zonesOf(old)
 	if text == old || len(zones) == 0 {

@@ -66,7 +66,7 @@ func (b Builder) AllowingEarlyEnd() Builder {
 	return NewBuilder(nil, specs...)
 }
 
-func compiles(spec Spec) bool {
-	_, err := Compile(For("any", []Spec{spec})...) // H needs a name
+func compiles(specs ...Spec) bool {
+	_, err := Compile(For("any", specs)...) // H needs a name
 	return err == nil
 }
