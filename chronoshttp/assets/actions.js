@@ -143,8 +143,8 @@ const neverRan = (x) => isLeftOut(x) && x.origin !== 'trigger';
 
 // lateRun is like an entry of ends, for the redrive of a record that never ran.
 const lateRun = (x) => (x.origin === 'follow'
-  ? [`Run the job for ${plural(x.parents ?? 1, 'result')} now?`, 'It gets the results that it has left out.', 'Run now', 'Started:']
-  : [`Run ${plural(x.count, 'due time')} now?`, 'Each runs once with its original due time, and waits while its job is busy.', 'Run now', 'Started:']);
+  ? [`Run the job for ${plural(x.parents ?? 1, 'result')} now?`, 'It gets the results that it has left out.', 'Run late', 'Started:']
+  : [`Run ${plural(x.count, 'due time')} now?`, 'Each runs once with its original due time, and waits while its job is busy.', 'Run late', 'Started:']);
 
 // redriveFields returns the options for an execution with a checkpoint or steps.
 function redriveFields(x) {
@@ -210,7 +210,7 @@ export function executionButtons(x, after) {
   }
   const canRun = x.status !== 'succeeded' && x.reason !== 'depth';
   const isLoss = failures.includes(x.status) || isLeftOut(x);
-  const verb = neverRan(x) ? 'Run now' : 'Run again';
+  const verb = neverRan(x) ? 'Run late' : 'Run again';
   const buttons = [canRun && button('redrive', verb, run('redrive'), name(verb)), isLoss && !x.dismissed && button('redrive', 'Dismiss', run('dismiss'), name('Dismiss'))].filter(Boolean);
   return buttons.length ? h('span', { class: 'buttons' }, buttons) : null;
 }

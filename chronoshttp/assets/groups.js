@@ -2,7 +2,7 @@
 
 import { showSkipped } from './skipped.js';
 import { count, executionHref, executionsHref, h, jobHref, jobLink, path, plural, span, swap, table, when } from './dom.js';
-import { get, post, query } from './api.js';
+import { get, may, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
 import { field } from './fields.js';
@@ -10,6 +10,7 @@ import { formDialog } from './form_dialog.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
 import { newKey, ownKey, preview, withPayloads } from './item.js';
 import { ageOf } from './numbers.js';
+import { owedText, readOwed, runOwed } from './owed.js';
 import { pager } from './pager.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { schedulePreview } from './schedule_preview.js';
@@ -56,12 +57,14 @@ async function cancel(job, group) {
   return done;
 }
 
-// runNow triggers a group without a payload, so that the scheduler takes that of the group's schedule.
-async function runNow(job, { group, paused }) {
+// addRun triggers a group without a payload, so that the scheduler takes that of the group's schedule.
+async function addRun(job, { group, paused }) {
+  const owed = await readOwed(job, group);
   const key = newKey();
   const done = await ask({
-    title: 'Run this group now?', confirm: 'Run now', fields: [note],
-    text: [h('span', null, named(job, group)), 'This is one further execution, with the payload of the group’s schedule. It waits for the group’s earlier executions.',
+    title: 'Add an extra run for this group?', confirm: 'Add an extra run', danger: owed.count > 0, fields: [note],
+    text: [h('span', null, named(job, group)), 'This is one further execution, with the payload of the group’s schedule. It waits for the group’s earlier executions, and takes the place of none.',
+      owed.count > 0 && h('strong', null, `${owedText(owed)} An extra run does not settle that, so a repair would do the work again. Choose “Run what is owed” instead.`),
       paused && h('strong', null, 'The group or its job is paused, so it runs when the pause ends.')].filter(Boolean),
     act: async (v) => {
       if (!await scheduleOf(job, group)) throw new Error('Somebody has removed the schedule and its payload, so nothing was triggered.');
@@ -72,18 +75,33 @@ async function runNow(job, { group, paused }) {
   return done;
 }
 
+const keptOptions = /; (from|until|except|short|every|business-day|roll|holidays|not)=[^;|]*[^;| ]/g;
+
+// dropBoxes returns a checkbox for each option of a schedule that an edit keeps.
+const dropBoxes = (schedule) => [...new Map([...schedule.matchAll(keptOptions)].map(([option, name]) => [name, option.slice(2)]))]
+  .map(([name, option]) => field({ name, label: `Drop ${option}`, type: 'checkbox', wide: true }));
+
 async function reschedule(job, group) {
   const old = await get(`/jobs/${path(job)}:schedule${query({ group })}`); // the page may show an older one
   const text = field({ name: 'schedule', label: 'Schedule', mono: true, wide: true, hint: 'Without CRON_TZ= before it, the group keeps its time zone.' });
   const why = field({ ...note, wide: true });
-  const times = schedulePreview(text, () => ({ id: job, group }));
-  text.value = old.schedule;
+  const boxes = dropBoxes(old.schedule);
+  const drop = () => boxes.filter((box) => box.value).map((box) => box.name);
+  const times = schedulePreview(text, () => ({ id: job, group, drop: drop() }));
+  for (const box of boxes) {
+    box.input.addEventListener('change', () => {
+      text.value = text.value.replace(keptOptions, (option, name) => (drop().includes(name) ? '' : option));
+      times.update();
+    });
+  }
+  // A repeated bound would count as typed, and could not move with the time of day. Rules of a union may differ in theirs.
+  text.value = old.schedule.includes('|') ? old.schedule : old.schedule.replace(keptOptions, '');
   text.input.addEventListener('input', times.update);
   times.update();
   const done = await formDialog({
     name: 'reschedule', title: 'Edit the schedule', confirm: 'Save schedule', fields: [text, why],
-    body: [h('p', null, named(job, group), ' keeps its payload.', old.paused && ' Saving does not end the pause.'), h('div', { class: 'fields' }, text.node, times.node, why.node)],
-    act: () => post(`/jobs/${path(job)}:reschedule${query({ note: why.value })}`, { group, schedule: text.value.trim() }),
+    body: [h('p', null, named(job, group), ' keeps its payload.', old.paused && ' Saving does not end the pause.'), h('div', { class: 'fields' }, text.node, boxes.map((box) => box.node), times.node, why.node)],
+    act: () => post(`/jobs/${path(job)}:reschedule${query({ note: why.value })}`, { group, schedule: text.value.trim(), drop: drop() }),
   }).done;
   if (done) toast(`Saved the schedule: ${done.schedule_in_words}`);
   return done;
@@ -92,10 +110,22 @@ async function reschedule(job, group) {
 async function unschedule(job, group) {
   const done = await ask({
     title: 'Remove the schedule of this group?', confirm: 'Remove schedule', danger: true,
-    text: [h('span', null, named(job, group)), 'Its payload is removed, too, and due times that have not started are canceled. To stop it only for a while, pause the group.'],
+    text: [h('span', null, named(job, group)), 'Its payload is removed, too, and due times that have not started are canceled. Retries, items and a pause stay: for a customer who leaves, end the group. To stop it only for a while, pause the group.'],
     act: () => post(`/jobs/${path(job)}:unschedule`, { group }),
   });
   if (done) toast('Removed the schedule');
+  return done;
+}
+
+async function endGroup(job, group) {
+  const [phases, owed] = await Promise.all([readPhases({ job, group }), readOwed(job, group)]);
+  const done = await ask({
+    title: 'End this group?', confirm: 'End group', danger: true, fields: [note],
+    text: [h('span', null, named(job, group)), 'This is for a customer who leaves. It removes the schedule, cancels unfinished executions, dismisses failures and owed work, and ends a pause. The history stays, and other jobs go on.',
+      phases.count > 0 && h('strong', null, `Unfinished: ${phasesText(phases)}`), owed.count > 0 && h('strong', null, owedText(owed))].filter(Boolean),
+    act: (v) => post(`/jobs/${path(job)}:end-group${query({ note: v.note })}`, { group }),
+  });
+  if (done) toast('Ended the group');
   return done;
 }
 
@@ -109,16 +139,19 @@ const then = (act, after) => async () => {
 
 export const pauseGroupButton = (job, after) => button('pause', 'Pause a group', then(() => pause(job), after), { 'aria-label': `Pause a group of ${job}`, 'data-key': 'pause a group' });
 
-// groupButtons returns the buttons for one group. paused describes the group's pause, if it is paused.
-function groupButtons(job, group, paused, after, schedule) {
-  const one = (action, label, act, name = label) => button(action, label, then(act, after), { class: 'small', 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
+// groupButtons returns the buttons for one group. paused describes the group's pause, if it is paused. Only the group's own
+// page gives its schedule, and what it owes.
+function groupButtons(job, group, paused, after, schedule, owed) {
+  const one = (action, label, act, name = label, look = 'small') => button(action, label, then(act, after), { class: look, 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
   return h('span', { class: 'buttons' },
-    schedule && one('trigger', 'Run now', () => runNow(job, schedule), 'Run now for'),
-    schedule && one('trigger', 'Edit', () => reschedule(job, group), 'Edit the schedule of'),
+    owed?.count > 0 && one('redrive', 'Run what is owed', () => runOwed(job, group, named(job, group), Boolean(paused || schedule?.paused)), 'Run what is owed by', 'small primary'),
     paused?.failure && one('redrive', 'Run again', () => end(paused.failure, 'redrive', 'It returns to the head of its group. The pause ends, unless others of the group have failed, too.'), 'Run again the failure of'),
+    schedule && one('trigger', 'Add an extra run', () => addRun(job, schedule), 'Add an extra run for'),
+    schedule && one('trigger', 'Edit', () => reschedule(job, group), 'Edit the schedule of'),
     paused ? one('resume', 'Resume group', () => resume(job, paused)) : one('pause', 'Pause group', () => pause(job, group)),
     one('cancel', 'Cancel group', () => cancel(job, group)),
-    schedule && one('cancel', 'Remove schedule', () => unschedule(job, group)));
+    schedule && one('cancel', 'Remove schedule', () => unschedule(job, group)),
+    owed && may('redrive') && may('resume') && one('cancel', 'End group', () => endGroup(job, group)));
 }
 
 function cause(job, { group, failed, failure, paused_by: by, pause_note: why }) {
@@ -135,10 +168,12 @@ export async function groupNotice(job, group, after) {
   if (!found) return null;
   const [paused] = found.items;
   const schedule = (await get(`/jobs/${path(job)}`)).state.schedules && await scheduleOf(job, group);
+  const owed = await readOwed(job, group);
   return h('div', { class: `notice call${paused ? ' warn' : ''}`, id: 'group-state' },
     h('div', null, h('p', { class: paused && 'strong' }, named(job, group), paused && [' was paused ', when(paused.paused_at, false)]),
-      paused && h('p', null, cause(job, paused)), paused?.failed && h('p', { class: 'faint' }, repairs), schedule && scheduleLine(schedule)),
-    groupButtons(job, group, paused, after, schedule));
+      paused && h('p', null, cause(job, paused)), paused?.failed && h('p', { class: 'faint' }, repairs), schedule && scheduleLine(schedule),
+      owed.count > 0 && h('p', { class: 'strong', id: 'group-owed' }, owedText(owed))),
+    groupButtons(job, group, paused, after, schedule, owed));
 }
 
 // pausedGroupsCard lists the paused groups of a job, one page at a time.

@@ -5,7 +5,8 @@ import { post, query } from './api.js';
 import { fullTime, latest, shortcuts, zone } from './fields.js';
 
 // schedulePreview returns the element, and a function that brings it up to date. job returns the ID,
-// from which H gets its values, and the state, if the job exists. For an edit of a group's schedule, it also returns the group.
+// from which H gets its values, and the state, if the job exists. For an edit of a group's schedule, it also returns the group,
+// and the options to drop.
 export function schedulePreview(f, job) {
   const words = h('div', { role: 'status' }); const more = h('div');
   const node = h('div', { class: 'preview wide', id: 'schedule-preview' }, words, more);
@@ -25,7 +26,7 @@ export function schedulePreview(f, job) {
       return;
     }
     const { id, state, group } = job();
-    say(p.in_words, [p.refused, p.dropped && `This drops ${p.dropped.join('; ')}, which the present schedule has.`, ...(p.warnings || []), !p.next.length && 'No due time is left.', state?.paused && 'The job is paused, and stays so when you save.'].map(caution));
+    say(p.in_words, [p.refused, p.kept && `This keeps ${p.kept.join('; ')}.`, p.dropped && `This drops ${p.dropped.join('; ')}, which the present schedule has.`, ...(p.warnings || []), !p.next.length && 'No due time is left.', state?.paused && 'The job is paused, and stays so when you save.'].map(caution));
     const inUTC = !group && zone() !== 'UTC' && !/^@|TZ=|\|/.test(p.schedule);
     swap(more, p.next.length > 0 && [
       h('ol', { 'aria-label': 'Next due times' }, p.next.map((t) => h('li', null, fullTime(t), h('span', { class: 'faint' }, when(t, false))))),
@@ -39,6 +40,6 @@ export function schedulePreview(f, job) {
     swap(more);
   }
 
-  const read = async () => f.value.trim() && post(`/schedules:preview${query({ job: job().id, group: job().group })}`, { schedule: f.value.trim() });
+  const read = async () => f.value.trim() && post(`/schedules:preview${query({ job: job().id, group: job().group, drop: job().drop })}`, { schedule: f.value.trim() });
   return { node, update: latest(read, show, fail) };
 }

@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
 func TestSchedulesOfGroups(t *testing.T) {
@@ -65,7 +68,7 @@ func TestHelpACustomer(t *testing.T) {
 	b.click("#reschedule [type=submit]")
 	b.has("#group-schedule", "At 10:30")
 	b.has("#group-schedule", "Asia/Tokyo")
-	b.button("Run now for " + ann)
+	b.button("Add an extra run for " + ann)
 	b.confirm()
 	b.has("#runs", "got news")
 
@@ -75,4 +78,61 @@ func TestHelpACustomer(t *testing.T) {
 	b.has("#changelist", old)
 	b.click("#changelist a[data-key^=group]")
 	b.has("#group-jobs", "book, digest")
+}
+
+func TestCustomerPaysAndLeaves(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	play := st.start(t)
+	play(func(s *troubles.Service) {
+		s.MustHandle(func(context.Context, chronos.Execution) error {
+			if len(s.Calls()) <= 1 {
+				return rig.ErrBoom
+			}
+			return nil
+		})
+		s.MustPut(chronos.Job{ID: "bill", Handler: "h", Misfire: chronos.MisfireAll})
+		s.Pass(time.Second)
+		_, err := s.Schedule(s.Ctx, "bill", "ann", chronos.Cron("* * * * *; until=2050-01-01; except=2049-12-24"), nil)
+		s.Must(err)
+		s.Pass(time.Minute)
+		s.Must(s.Pause(s.Ctx, "bill", ""))
+		s.Pass(2 * time.Minute)
+		s.Must(s.Resume(s.Ctx, "bill"))
+	})
+	b.open(st.base, "executions?job=bill&group=ann")
+	b.has("#group-owed", "2 due times that never ran and 1 failed execution")
+	b.has("#group-state button:first-child", "Run what is owed")
+	b.lacks("main", "Run now")
+	b.inspect("customer-owes", 800)
+	b.button("Add an extra run for ann")
+	b.has("dialog", "does not settle")
+	b.click("dialog button[type=button]")
+	b.dialogClosed()
+	b.button("Run what is owed by ann")
+	b.confirm()
+	b.has("#toasts", "Started 3 executions")
+	b.lacks("#group-state", "Owed")
+
+	b.button("Edit the schedule of ann")
+	b.has("#schedule-preview", "keeps")
+	b.set("#reschedule [name=schedule]", "0 9 1 * *")
+	b.has("#schedule-preview", "keeps until=2050-01-01; except=2049-12-24")
+	b.click("#reschedule [name=except]")
+	b.has("#schedule-preview", "drops except")
+	b.inspect("customer-drop", 800)
+	b.click("#reschedule [type=submit]")
+	b.has("#group-schedule", "At 09:00")
+	b.has("#group-schedule", "2050")
+	b.lacks("#group-schedule", "2049")
+
+	b.button("Pause group ann")
+	b.confirm()
+	b.has("#group-state", "was paused")
+	b.button("End group ann")
+	b.has("dialog", "customer who leaves")
+	b.inspect("customer-end", 800)
+	b.confirm()
+	b.lacks("#group-state", "Its schedule")
+	b.lacks("#group-state", "was paused")
 }

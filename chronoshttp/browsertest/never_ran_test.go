@@ -53,7 +53,7 @@ func TestRunWhatAPauseHasSkipped(t *testing.T) {
 
 	pauseFor(4)
 	b.click("#runs a[href*='executions/bill']")
-	b.click(".head [aria-label^='Run now']")
+	b.click(".head [aria-label^='Run late']")
 	b.has("dialog", "Run 4 due times now?")
 	b.confirm()
 	b.visit("")

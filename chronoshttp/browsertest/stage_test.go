@@ -1,6 +1,8 @@
 package browsertest
 
 import (
+	"bytes"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -37,11 +39,14 @@ func (st *stage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		return
 	}
+	body, _ := io.ReadAll(r.Body) // the handler refuses a cut one
 	answer := httptest.NewRecorder()
 	done := make(chan struct{})
 	call := func(_ *troubles.Service, h http.Handler) {
 		defer close(done)
-		h.ServeHTTP(answer, httptest.NewRequest(r.Method, r.RequestURI, nil))
+		copied := httptest.NewRequest(r.Method, r.RequestURI, bytes.NewReader(body))
+		copied.Header["Content-Type"] = r.Header["Content-Type"]
+		h.ServeHTTP(answer, copied)
 	}
 	select {
 	case st.calls <- call:

@@ -1,0 +1,30 @@
+// What a group owes: its failures, and its due times that never ran, as far as nothing has made up for them.
+
+import { h, plural } from './dom.js';
+import { get, post, query } from './api.js';
+import { ask, toast } from './dialog.js';
+
+const most = 1000; // of the records that are counted and run at once
+
+export async function readOwed(job, group) {
+  const selection = { job, group, owed: true, dismissed: 'false', up_to: most };
+  const [late, counts] = await Promise.all([get(`/executions:never-ran${query(selection)}`), get(`/executions:counts${query({ ...selection, stage: 'failed' })}`)]);
+  return { late: late.count, failed: counts.failed.count, count: late.count + counts.failed.count, isFloor: late.count_is_floor || counts.failed.count_is_floor };
+}
+
+export const owedText = ({ late, failed, isFloor }) => `Owed: ${isFloor ? 'at least ' : ''}${[late > 0 && `${plural(late, 'due time')} that never ran`, failed > 0 && plural(failed, 'failed execution')].filter(Boolean).join(' and ')}.`;
+
+// runOwed runs no more than its dialog has counted. subject names the group.
+export async function runOwed(job, group, subject, paused) {
+  const owed = await readOwed(job, group);
+  if (!owed.count) { toast('The group owes nothing any more', 'warn'); return true; }
+  const redrive = async (limit, filter) => limit && (await post(`/executions:redrive${query({ job, group, owed: true, limit, ...filter })}`)).count;
+  const done = await ask({
+    title: 'Run what this group owes?', confirm: 'Run what is owed',
+    text: [h('span', null, subject), h('strong', null, owedText(owed)), 'Each runs once with its original due time, so no later repair runs it again.',
+      paused && h('strong', null, 'The group or its job is paused, so they may wait until the pause ends.')].filter(Boolean),
+    act: async () => ({ count: await redrive(owed.failed, { stage: 'failed' }) + await redrive(owed.late, { never_ran: true }) }),
+  });
+  if (done) toast(`Started ${plural(done.count, 'execution')}`);
+  return done;
+}
