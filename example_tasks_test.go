@@ -103,11 +103,7 @@ func subscribe(ctx context.Context, bill *chronos.TypedJob[string], customer str
 
 // unsubscribe is safe to repeat, so call it again after an error or a crash.
 func unsubscribe(ctx context.Context, bill *chronos.TypedJob[string], customer string) error {
-	if err := bill.Unschedule(ctx, "customer/"+customer); err != nil {
-		return err
-	}
-	_, err := bill.Cancel(ctx, "customer/"+customer) // or a bill that has started would go on with its retries
-	return err
+	return bill.EndGroup(ctx, "customer/"+customer)
 }
 
 // With a monthly bill, each due time of each customer is its own work. chargeOnce must recognize a month that the

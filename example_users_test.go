@@ -25,7 +25,7 @@ func (r *reports) sync(ctx context.Context) error {
 	}
 	for stored, err := range r.job.Schedules(ctx, "") {
 		if _, exists := users[stored.Group]; err == nil && !exists {
-			err = r.job.Unschedule(ctx, stored.Group) // a report that has started goes on, also with retries, unless you then call Cancel
+			err = r.job.EndGroup(ctx, stored.Group) // also ends their retries, failures and pause
 		}
 		if err != nil {
 			return err

@@ -66,6 +66,7 @@ type Finding struct {
 //   - crowd: jobs start 10 seconds late, because so many are due at once.
 //   - overdue: a job has not succeeded within Job.SucceedWithin.
 //   - blocked: a failure has paused a group, or executions have waited five minutes behind a failing execution.
+//     It also reports a call of [Scheduler.EndGroup] that has not finished within five minutes.
 //   - paused-by-failure: a job has paused itself.
 //   - paused, groups-paused: a pause with no end time is 24 hours old, or has held due work for five minutes. Your
 //     program's own pauses of groups do not count.

@@ -510,9 +510,16 @@ func TestChooseHowToStopACustomer(t *testing.T) {
 	withService(t, "a pause outlasts the schedule", func(p *service) {
 		p.subscribe("ada", 1)
 		p.must(p.Scheduler().PauseGroup(p.ctx, "bill", "customer/ada", ""))
-		p.must(unsubscribe(p.ctx, p.bill, "ada"))
+		p.must(p.bill.Unschedule(p.ctx, "customer/ada"))
 		p.subscribe("ada", 1)
 		p.wantBillsUpToMarch()
+	})
+	withService(t, "a customer leaves during a break, and returns", func(p *service) {
+		p.subscribe("ada", 1)
+		p.must(p.Scheduler().PauseGroup(p.ctx, "bill", "customer/ada", ""))
+		p.must(unsubscribe(p.ctx, p.bill, "ada"))
+		p.subscribe("ada", 1)
+		p.wantBillsUpToMarch("ada 2000-01", "ada 2000-02", "ada 2000-03")
 	})
 	withService(t, "a break with known dates", func(p *service) {
 		p.must(errorOf(p.bill.Schedule(p.ctx, "customer/ada", chronos.Cron("0 12 1 * *").ExceptDays("2000-02-01..2000-02-14"), "ada")))

@@ -234,7 +234,7 @@ func (s Schedule) FromDay(day string) Schedule {
 // Until with midnight of 31 December excludes the rest of that day.
 //
 // If an edit puts t before due times that have passed, their executions start no further attempt, and end as canceled
-// when their turn comes. No finding reports them, and RedriveAll leaves them. Redrive still runs one by its ID.
+// when their turn comes. No finding reports them, and RedriveAll leaves them. Redrive still runs a failed one by its ID.
 func (s Schedule) Until(t time.Time) Schedule {
 	return s.with(func(spec *schedule.Spec) {
 		spec.Until = t

@@ -22,12 +22,13 @@ type customerRef struct {
 func (c customerRef) group() string { return fmt.Sprint("customer/", c.Customer) }
 
 type customer struct {
-	email, zone string
-	acted       bool
+	email, zone         string
+	acted, unsubscribed bool
 }
 
 func (p *shop) customer(ctx context.Context, id int64) (c customer, err error) {
-	err = p.db.QueryRowContext(ctx, `SELECT email, zone, acted_at IS NOT NULL FROM customers WHERE id = $1`, id).Scan(&c.email, &c.zone, &c.acted)
+	err = p.db.QueryRowContext(ctx, `SELECT email, zone, acted_at IS NOT NULL, EXISTS (SELECT 1 FROM unsubscribed WHERE customer = id)
+		FROM customers WHERE id = $1`, id).Scan(&c.email, &c.zone, &c.acted, &c.unsubscribed)
 	return c, err
 }
 

@@ -9,6 +9,11 @@ CREATE TABLE IF NOT EXISTS customers (
 );
 CREATE INDEX IF NOT EXISTS customers_of_tenant ON customers (tenant, id);
 
+-- The customers who want no digest.
+CREATE TABLE IF NOT EXISTS unsubscribed (
+	customer BIGINT PRIMARY KEY REFERENCES customers ON DELETE CASCADE
+);
+
 CREATE TABLE IF NOT EXISTS products (
 	id          BIGSERIAL PRIMARY KEY,
 	tenant      TEXT NOT NULL,

@@ -30,20 +30,22 @@ type shop struct {
 
 // The jobs that other code enqueues.
 const (
-	jobSignup   = "signup"
-	jobDrip     = "drip"
-	jobStopDrip = "stop-drip"
-	jobFulfill  = "fulfill"
-	jobConfirm  = "confirm"
-	jobAnnounce = "announce"
-	jobIndex    = "index"
-	jobErase    = "erase"
+	jobSignup     = "signup"
+	jobDrip       = "drip"
+	jobStopDrip   = "stop-drip"
+	jobBookDigest = "book-digest"
+	jobFulfill    = "fulfill"
+	jobConfirm    = "confirm"
+	jobAnnounce   = "announce"
+	jobIndex      = "index"
+	jobErase      = "erase"
 )
 
 func (p *shop) route(mux *http.ServeMux) {
 	mux.Handle("POST /customers", endpoint(p.postCustomer))
 	mux.Handle("POST /customers/{id}/activate", endpoint(p.postActivate))
 	mux.Handle("POST /customers/{id}/orders", endpoint(p.postOrder))
+	mux.Handle("DELETE /customers/{id}/digest", endpoint(p.deleteDigest))
 	mux.Handle("DELETE /customers/{id}", endpoint(p.deleteCustomer))
 	mux.Handle("PUT /tenants/{tenant}/products/{name}", endpoint(p.putProduct))
 	mux.Handle("POST /tenants/{tenant}/announcements", endpoint(p.postAnnouncement))
@@ -73,7 +75,7 @@ func (p *shop) defineJobs(s *chronos.Scheduler) {
 		StartDeadline: 6 * time.Hour,
 		Retry:         chronos.Retry{MaxAttempts: 100, Max: 10 * time.Minute, MaxElapsed: 6 * time.Hour},
 	}, p.sendDigest)
-	chronos.Define(s, job("book-digest"), p.bookDigest) // for a start without a backup; see the README
+	chronos.Define(s, job(jobBookDigest), p.bookDigest) // also for a start without a backup; see the README
 
 	fulfill, confirm := job(jobFulfill), job(jobConfirm)
 	fulfill.PauseGroupOnFailure, confirm.PauseGroupOnFailure = true, true // a customer's later orders wait for the repair

@@ -266,6 +266,27 @@ func TestDigestComesAtNineInEachZone(t *testing.T) {
 	})
 }
 
+func TestDigestEndsWhenTheCustomerUnsubscribes(t *testing.T) {
+	inShop(t, func(s *testShop) {
+		for _, name := range []string{"stays", "leaves", "unrelayed"} {
+			s.signUp("acme", name, "UTC")
+		}
+		wantSchedules := func(want int) {
+			if job, err := s.scheduler.Get(s.Context(), "digest"); err != nil || job.State.Schedules != want {
+				s.Errorf("%d schedules, %v; want %d", job.State.Schedules, err, want)
+			}
+		}
+		s.do("DELETE /customers/2/digest", "")
+		wantSchedules(2)
+		if _, err := s.db.ExecContext(s.Context(), `INSERT INTO unsubscribed (customer) VALUES (3)`); err != nil {
+			s.Fatal(err)
+		}
+		s.kit.Advance(day)
+		wantSchedules(1)
+		s.wantMails("digest", "Jan 1 09:00 stays: Your digest")
+	})
+}
+
 func TestPoisonedOrderHoldsOnlyItsCustomer(t *testing.T) {
 	inShop(t, func(s *testShop) {
 		s.do("PUT /tenants/acme/products/piano", `{"stock": 0}`)
