@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -52,7 +53,7 @@ func previewSchedule(c *call) error {
 	}
 	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s}), Dropped: dropped}
 	out.Kept = bridge.KeptOptions(body.Schedule, out.Schedule)
-	out.Warnings, out.Refused = bridge.ReviewSchedule(body.Schedule)
+	out.Warnings, out.Refused = bridge.ReviewSchedule(strings.Join(append([]string{body.Schedule}, out.Kept...), "; "))
 	s = s.HashKey(store.SeriesID(cmp.Or(c.param("job"), "preview"), group))
 	if err := s.Err(); err != nil {
 		return renameField(err, "Job.Schedule", "schedule")

@@ -120,10 +120,10 @@ async function unschedule(job, group) {
 async function endGroup(job, group) {
   const [phases, owed] = await Promise.all([readPhases({ job, group }), readOwed(job, group)]);
   const done = await ask({
-    title: 'End this group?', confirm: 'End group', danger: true, fields: [note],
+    title: 'End this group?', confirm: 'End group', danger: true,
     text: [h('span', null, named(job, group)), 'This is for a customer who leaves. It removes the schedule, cancels unfinished executions, dismisses failures and owed work, and ends a pause. The history stays, and other jobs go on.',
       phases.count > 0 && h('strong', null, `Unfinished: ${phasesText(phases)}`), owed.count > 0 && h('strong', null, owedText(owed))].filter(Boolean),
-    act: (v) => post(`/jobs/${path(job)}:end-group${query({ note: v.note })}`, { group }),
+    act: () => send(job, 'end', { group }),
   });
   if (done) toast('Ended the group');
   return done;

@@ -57,7 +57,7 @@ By default, a new schedule is in UTC, and uses the payload of the job.`,
 			if err != nil {
 				return explainOlderServer(err)
 			}
-			for _, text := range scheduleWarnings(args[1]) {
+			for _, text := range scheduleWarnings(strings.Join(append([]string{req.text}, done.Kept...), "; ")) {
 				c.warn("Note: %s.", text)
 			}
 			return c.reportScheduled(req, done)
