@@ -33,8 +33,9 @@ func checkGroup(group string) error {
 // Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure). Then it gets
 // the note, and only ResumeGroup ends the pause.
 //
-// Without an actor (WithActor), the pause is the program's own, such as a customer's holiday: it causes no finding, and
-// RedriveAll leaves the due times that it skips. In a job with schedules of groups, it replaces a pause that has an actor.
+// For a group with a schedule, the pause is a holiday, whoever asks: the due times that it skips are not owed, and
+// RedriveAll leaves them. A pause with an actor (WithActor) may have been forgotten, so it causes a finding after a day. In
+// a job with schedules of groups, a pause without an actor replaces it.
 func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group), checkText("note", note, maxNote))
 	if err != nil {
@@ -47,6 +48,9 @@ func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) err
 
 // ResumeGroup lets a paused group continue, in its order. If a failure has paused the group, the failed
 // execution stays failed; use Redrive to run it first. Resuming a group that is not paused changes nothing.
+//
+// The log names the newest record of the due times that the pause has skipped. A Query with Group and NeverRan lists all
+// such records, and Redrive runs one by its ID.
 func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {

@@ -139,6 +139,8 @@ type (
 	GroupSchedule = record.GroupSchedule
 	// Timing says when a group is due.
 	Timing = record.Timing
+	// Holiday has the first and the last moment of a group's pause whose due times are not owed.
+	Holiday = record.Holiday
 	// Trace is the W3C trace context of a trigger's call.
 	Trace = record.Trace
 	// Session is the record nodes/{id}: what a node last reported about itself.

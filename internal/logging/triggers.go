@@ -89,6 +89,9 @@ func (l *Log) logGroupPauses(now time.Time, eff *raftfsm.Effects) {
 		if c.Actor != "" && !c.Self {
 			args = append(args, "actor", c.Actor)
 		}
+		if c.Skipped != "" {
+			args = append(args, "skipped", c.Skipped)
+		}
 		switch {
 		case c.Paused && c.Self:
 			l.write(now, slog.LevelWarn, "chronos: group paused itself; it waits for Redrive or ResumeGroup", oneEvent, append(args, "reason", c.Note,

@@ -114,15 +114,16 @@ func (s GroupSeries) passOver(r *store.Reader, schedules *schedule.Cache, now in
 	return fire, nil
 }
 
-// splitAtExcuses divides a range of skipped due times, which may be nil, where a pause that the program has asked for
-// begins or ends. Only the due times within such a pause are left out on purpose.
+// splitAtExcuses divides a range of skipped due times, which may be nil, where a holiday begins or ends. Only the due
+// times within a holiday are left out on purpose.
 func (s GroupSeries) splitAtExcuses(due *DueTimes, stored StoredJob, rest *raftfsm.Span, now time.Time) (spans []*raftfsm.Span) {
 	if rest == nil {
 		return nil
 	}
-	borders := []int64{s.Record.GetExcusedFrom(), s.Record.GetExcusedThrough() + 1}
-	if store.IsByProgram(s.pause) {
-		borders = append(borders, s.pause.At)
+	const actorsCount = true // the level may rise before the command applies; below it, the state machine joins the parts again
+	var borders []int64
+	for _, h := range store.Holidays(s.Record, s.pause, actorsCount) {
+		borders = append(borders, h.From, h.Through+1)
 	}
 	for _, border := range borders {
 		if border <= rest.From || border > rest.To || rest.Count < 2 {
@@ -198,7 +199,7 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	times := dueTimesIn(r, schedules)
 	def := definitionOf(t, s.policies)
 	var due DueAfterPut
-	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsByProgram(s.pause) // their repair runs them
+	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsHoliday(s.pause, times.Level() >= raftfsm.Level9) // their repair runs them
 	if s.Paused() && s.Record.GetFirstSkipped() != 0 && !skipsAreOwed && times.IsMove(s.ID(), def, old) {
 		due, edit.FirstSkipped, err = s.moveDuringPause(times, old, t, now)
 	} else {

@@ -213,7 +213,7 @@ func TestSkipRunIsNotOwed(t *testing.T) {
 	})
 }
 
-// Only the due times within the program's own pause are excused, whenever the planner gets to them.
+// Only the due times within the pause of the group are excused, whenever the planner gets to them.
 func TestHolidayInsideAPauseOfTheJob(t *testing.T) {
 	for _, isDown := range []bool{false, true} {
 		inShop(t, billing, rig.Succeed, func(s shop) {
@@ -233,9 +233,9 @@ func TestHolidayInsideAPauseOfTheJob(t *testing.T) {
 			s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "job", "ada", "a closer look"))
 			s.AdvanceTo("05:30:00")
 			s.Must(s.ResumeGroup(s.Ctx, "job", "ada"))
-			s.wantOwed("3 due times")
-			s.wantRedriven(neverRan, 3)
-			s.wantRuns("01:00, 04:00, 05:00")
+			s.wantOwed("2 due times")
+			s.wantRedriven(neverRan, 2)
+			s.wantRuns("01:00, 04:00")
 		})
 	}
 }
@@ -371,8 +371,10 @@ func TestHolidayReplacesAPauseBySupport(t *testing.T) {
 		s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "job", "ada", ""))
 		s.AdvanceTo("01:30:00")
 		s.Must(s.PauseGroup(s.Ctx, "job", "ada", "holiday"))
-		s.AdvanceTo("03:30:00")
-		s.wantOwed("1 due time")
+		pass(2 * day)
+		if found, err := s.Findings(s.Ctx); len(found) > 0 || err != nil {
+			s.T.Errorf("the findings are %+v, %v", found, err)
+		}
 	})
 }
 

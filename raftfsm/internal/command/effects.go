@@ -34,6 +34,7 @@ type GroupPauseChange struct {
 	Paused      bool
 	Self        bool // a failure or its repair has caused the change, and not a request
 	Actor, Note string
+	Skipped     string // of a resume: the ID of the newest record with due times that the pause has skipped
 }
 
 // Scheduled says that a group has got other due times. Unlike a Change, it is not stored as an event.

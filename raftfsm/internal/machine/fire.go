@@ -320,7 +320,11 @@ func (e *entry) recordRange(s series, c *command.Span) error {
 		return nil
 	}
 	defer func() { s.state.LastDue = max(s.state.LastDue, c.To) }()
-	obligation, err := e.obligationOfRange(s, c)
+	holiday, err := e.holidayOf(s, c)
+	if err != nil {
+		return err
+	}
+	obligation, err := e.obligationOfRange(s, holiday)
 	if err != nil {
 		return err
 	}
@@ -336,7 +340,7 @@ func (e *entry) recordRange(s series, c *command.Span) error {
 			return err
 		}
 		sameKind := x != nil && !x.Dismissed && x.Status == c.Status && x.Reason == c.Reason && x.Obligation == obligation &&
-			x.Generation == s.job.state.Generation
+			x.Generation == s.job.state.Generation && !e.beganAfter(holiday, x)
 		if sameKind && x.RangeTo == s.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo = c.To
 			x.RangeCount += c.Count

@@ -62,13 +62,10 @@ func (e *entry) noteGroupResumed(job *jobState, group string) error {
 	g.PausedThrough = e.now - 1
 	g.FirstSkipped = never
 	pause, err := e.tx.GroupPause(job.id, group)
-	if store.IsByProgram(pause) && e.follows(dueTimesHaveObligations) {
-		if g.State.NextDue > g.ExcusedThrough || g.State.NextDue == never { // no due time of an earlier pause is left to plan
-			g.ExcusedFrom = pause.At
-		}
-		g.ExcusedThrough = g.PausedThrough
+	if err != nil {
+		return err
 	}
-	return err
+	return e.noteIfHolidayEnds(job, group, pause)
 }
 
 // leavePause notes that a command has skipped the due times of an ended pause, unless another has ended since.

@@ -274,6 +274,8 @@ const (
 	untilEndsLaterRuns
 	// A follower counts the bytes of the results that its pauses keep, and beyond a limit keeps only their number.
 	keptResultsAreLimited
+	// Each requested pause of a group is a holiday, whoever has asked, and has its own records.
+	requestedPausesAreHolidays
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

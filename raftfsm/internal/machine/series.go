@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -137,18 +136,13 @@ func (e *entry) obligationOfRun(s series) store.Obligation {
 	return unknownObligation
 }
 
-// obligationOfRange returns what it means that some due times of a series do not run.
-func (e *entry) obligationOfRange(s series, c *command.Span) (store.Obligation, error) {
+// obligationOfRange returns what it means that some due times of a series do not run. during is their holiday, or nil.
+func (e *entry) obligationOfRange(s series, during *store.Holiday) (store.Obligation, error) {
 	if !e.follows(dueTimesHaveObligations) {
 		return unknownObligation, nil
 	}
-	if s.isOfGroup() && c.Reason == store.Reason_REASON_PAUSED { // the planner ends a range where such a pause begins or ends
-		pause, err := e.groupPause(s.job, s.group)
-		isExcused := store.IsByProgram(pause) && pause.At <= c.From
-		wasExcused := s.record.ExcusedFrom <= c.From && c.From <= s.record.ExcusedThrough
-		if isExcused || wasExcused || err != nil {
-			return excused, err
-		}
+	if during != nil {
+		return excused, nil
 	}
 	present, err := e.timingsSince(s, math.MaxInt64)
 	if len(present) > 0 && s.owes(present[0].Schedule, present[0].FixedDelay) {

@@ -6,7 +6,7 @@ import (
 )
 
 // ChronosActor is the actor of the changes that Chronos makes by itself.
-const ChronosActor = "chronos"
+const ChronosActor = store.ChronosActor
 
 var kindOfJobChange = map[command.ChangeKind]store.NotableKind{
 	command.JobPut: store.NotableKind_NOTABLE_JOBS_EDITED, command.JobDeleted: store.NotableKind_NOTABLE_JOBS_DELETED,
