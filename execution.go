@@ -184,7 +184,7 @@ const (
 	ReasonCatchUp    Reason = "catch_up"     // the misfire policy chose other due times
 	ReasonCatchUpMax Reason = "catch_up_max" // more than Job.CatchUpMax
 	ReasonBuffer     Reason = "buffer"       // the overlap buffer was full
-	ReasonEdit       Reason = "edit"         // overdue when the job was edited
+	ReasonEdit       Reason = "edit"         // overdue when the job was edited, or the start of the new schedule
 	ReasonZone       Reason = "zone"         // new time-zone data made it due when that time had passed
 	ReasonRestore    Reason = "restore"      // from before the restore of a backup
 	ReasonDeleted    Reason = "deleted"      // the job was deleted
@@ -195,6 +195,7 @@ const (
 	ReasonMaxLost    Reason = "max_lost"     // as many attempts were lost as Job.Retry.MaxLost allows
 	ReasonReplaced   Reason = "replaced"     // by a newer trigger of its group (TriggerRequest.Replace)
 	ReasonDepth      Reason = "depth"        // more than 16 jobs followed each other (Job.Follow)
+	ReasonMaxRuns    Reason = "max_runs"     // Job.MaxRuns has left a new schedule without any run; Due is the time of the edit
 	ReasonPostponed  Reason = "postponed"    // of an attempt with StatusPending: it has returned RetryAfter(d, nil), or the error of Sleep
 )
 
@@ -246,7 +247,7 @@ var (
 		store.Reason_REASON_DELETED: ReasonDeleted, store.Reason_REASON_SHUTDOWN: ReasonShutdown,
 		store.Reason_REASON_REQUEST: ReasonRequest, store.Reason_REASON_STUCK: ReasonStuck,
 		store.Reason_REASON_ZONE: ReasonZone, store.Reason_REASON_NODE: ReasonNode, store.Reason_REASON_RESTORE: ReasonRestore,
-		store.Reason_REASON_MAX_LOST: ReasonMaxLost, store.Reason_REASON_DEPTH: ReasonDepth,
+		store.Reason_REASON_MAX_LOST: ReasonMaxLost, store.Reason_REASON_DEPTH: ReasonDepth, store.Reason_REASON_MAX_RUNS: ReasonMaxRuns,
 	}
 	originNames = map[store.Origin]Origin{
 		store.Origin_ORIGIN_SCHEDULE: OriginSchedule, store.Origin_ORIGIN_TRIGGER: OriginTrigger,

@@ -52,7 +52,8 @@ type Finding struct {
 //     Failures that have come back count until four runs in a row have succeeded.
 //   - dropped: owed work did not run, work exceeded a buffer, a deadline or a catch-up limit, or items with payloads were
 //     skipped although neither Job.TriggerOverlap nor the trigger chose that. A redrive, backfill or dismissal ends the
-//     finding. For a due time that is not owed, so does a later run.
+//     finding. For a due time that is not owed, so does a later run. It also reports a new schedule that Job.MaxRuns
+//     leaves without any run.
 //   - overloaded: on at least three occasions, a job has left out a fifth of its recent due times in all, by overlaps or
 //     Job.StartDeadline. Overlaps of runs that start on time and have a timeout do not count.
 //   - stalled: an execution has been postponed or interrupted three times in a row, and its job has had no success for

@@ -486,21 +486,21 @@ func TestChooseHowToStopACustomer(t *testing.T) {
 		p.want(time.Hour, "bill")
 		p.wantFindings()
 	})
-	withService(t, "RedriveAll sends the bills of a break with an actor", func(p *service) {
+	withService(t, "a break with an actor is not owed either", func(p *service) {
 		p.subscribe("ada", 1)
 		p.must(p.Scheduler().PauseGroup(chronos.WithActor(p.ctx, "support"), "bill", "customer/ada", ""))
 		p.want(13*time.Hour, "bill")
 		p.must(p.Scheduler().ResumeGroup(p.ctx, "bill", "customer/ada"))
-		p.redriveAll(chronos.Query{Job: "bill", NeverRan: true, Group: "customer/bob"})
-		p.want(time.Minute, "bill")
 		p.redriveAll(chronos.Query{Job: "bill", NeverRan: true, Group: "customer/ada"})
-		p.want(time.Minute, "bill", "ada 2000-01")
+		p.want(time.Minute, "bill")
+		p.wantFindings()
 	})
-	withService(t, "a break with an actor stays owed until the customer leaves", func(p *service) {
+	withService(t, "a pause of the job stays owed until the customer leaves", func(p *service) {
 		p.subscribe("ada", 1)
-		p.must(p.Scheduler().PauseGroup(chronos.WithActor(p.ctx, "support"), "bill", "customer/ada", ""))
+		p.must(p.Scheduler().Pause(p.ctx, "bill", ""))
 		p.wantBillsUpToMarch()
-		p.must(p.Scheduler().ResumeGroup(p.ctx, "bill", "customer/ada"))
+		p.must(p.Scheduler().Resume(p.ctx, "bill"))
+		p.redriveAll(chronos.Query{Job: "bill", NeverRan: true, Group: "customer/bob"})
 		p.want(time.Hour, "bill")
 		p.wantFindings("dropped")
 		p.must(unsubscribe(p.ctx, p.bill, "ada"))

@@ -243,6 +243,7 @@ func (s *Scheduler) putCommand(ctx context.Context, c *commit.Call, job *Job, de
 	}
 	put.NextDue = due.Next
 	put.ReturnsFrom = due.ReturnsFrom
+	put.LeftOut = due.LeftOut
 	if s.node.Level() >= raftfsm.Level6 {
 		put.MovedDue = due.MovedDue
 	}

@@ -47,7 +47,7 @@ func Every(d time.Duration) Schedule {
 }
 
 // After is due d after the committed end of the job's last scheduled execution. It is first due d after the job was
-// put. Items and Job.RunAtStart do not restart the wait.
+// put. Items and Job.RunAtStart do not restart the wait. An edit of d does, but a shorter d never postpones a run.
 func After(d time.Duration) Schedule {
 	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})}
 }
@@ -252,6 +252,9 @@ func (s Schedule) UntilDay(day string) Schedule {
 
 // StartingAt makes Every due first at t, and then after every period. A new schedule also runs for a t that has passed
 // by up to 15 minutes, such as time.Now(). Storing the schedule again does not repeat that run.
+//
+// If it replaces a schedule that is under way, a t that has passed does not run. Under MisfireAll, it is then owed: see
+// docs/concepts.md#change-a-customers-plan.
 func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.StartingAt(t)} }
 
 // Anchor sets the time to which the due times of Every are aligned.

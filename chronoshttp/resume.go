@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -11,11 +12,13 @@ import (
 // skippedJSON counts and selects what one pause has skipped. It selects by due times, because pauses without a run
 // between them share a record.
 type skippedJSON struct {
-	Count     int       `json:"count" doc:"how many runs"`
-	IsFloor   bool      `json:"count_is_floor,omitempty" doc:"there may be more"`
-	From      time.Time `json:"from" doc:"they were due at this time or later"`
-	To        time.Time `json:"to" doc:"and at this time or earlier"`
-	EndedFrom time.Time `json:"ended_from,omitzero" doc:"when the pause began, if that is after from"`
+	Count      int       `json:"count" doc:"how many runs"`
+	IsFloor    bool      `json:"count_is_floor,omitempty" doc:"there may be more"`
+	From       time.Time `json:"from" doc:"they were due at this time or later"`
+	To         time.Time `json:"to" doc:"and at this time or earlier"`
+	EndedFrom  time.Time `json:"ended_from,omitzero" doc:"when the pause began, if that is after from"`
+	Excused    int       `json:"excused,omitempty" doc:"how many of the runs are not owed, as in a group's holiday; executions:redrive leaves them"`
+	ExcusedIDs []string  `json:"excused_ids,omitempty" doc:"their records, oldest first; the redrive of an ID runs them"`
 }
 
 func resumeJob(c *call) error {
@@ -74,7 +77,7 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 	return c.sendJobWith(j, skipped)
 }
 
-// skippedSince returns what a pause that has just ended has skipped, nil if a bulk redrive would run nothing.
+// skippedSince returns what a pause that has just ended has skipped, nil if there is nothing to run.
 func (c *call) skippedSince(group string, pausedAt time.Time) (*skippedJSON, error) {
 	out := &skippedJSON{From: pausedAt, To: time.Now().UTC()}
 	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: pausedAt}
@@ -91,10 +94,41 @@ func (c *call) skippedSince(group string, pausedAt time.Time) (*skippedJSON, err
 	q.From = out.From
 	q.To = out.To
 	n, err := c.countLateRuns(q, defaultBound)
-	if err != nil || n.Count == 0 {
+	if err != nil {
 		return nil, err
 	}
-	out.Count = n.Count
+	if group != "" {
+		if err := c.addExcused(out, q); err != nil {
+			return nil, err
+		}
+	}
+	out.Count = n.Count + out.Excused
 	out.IsFloor = n.IsFloor
+	if out.Count == 0 {
+		return nil, nil
+	}
 	return out, nil
+}
+
+// addExcused adds the due times of one group that a pause has skipped, and that a bulk redrive leaves.
+func (c *call) addExcused(out *skippedJSON, q chronos.Query) error {
+	q.NeverRan = true
+	isWanted := map[string]bool{}
+	for x, err := range c.sched().Executions(bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing.Wanted = true }), q) {
+		if err != nil {
+			return err
+		}
+		isWanted[x.ID] = true
+	}
+	for x, err := range c.sched().Executions(c.ctx, q) {
+		if err != nil {
+			return err
+		}
+		if x.Reason == chronos.ReasonPaused && !isWanted[x.ID] {
+			out.Excused += max(x.Count, 1)
+			out.ExcusedIDs = append(out.ExcusedIDs, x.ID)
+		}
+	}
+	slices.Reverse(out.ExcusedIDs)
+	return nil
 }

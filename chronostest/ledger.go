@@ -434,4 +434,5 @@ var reasons = map[chronos.Reason]string{
 	chronos.ReasonMaxLost:    "as many of its attempts were lost as Job.Retry.MaxLost allows",
 	chronos.ReasonReplaced:   "a newer trigger of its group replaced it (TriggerRequest.Replace)",
 	chronos.ReasonDepth:      "more than 16 jobs followed each other (Job.Follow)",
+	chronos.ReasonMaxRuns:    "earlier schedules had used up Job.MaxRuns",
 }

@@ -87,6 +87,8 @@ type (
 	DropResults = command.DropResults
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
+	// LeftOut says what an edit's new schedule does not run.
+	LeftOut = command.LeftOut
 	// Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 	Barrier = command.Barrier
 	// StartTriggers starts triggers of a job whose time has come, in bounded steps.

@@ -28,6 +28,8 @@ func WhyNoMakeUp(x *Execution) string {
 	switch {
 	case x.Reason == Reason_REASON_DEPTH:
 		return "too many jobs follow each other"
+	case x.Reason == Reason_REASON_MAX_RUNS:
+		return "it stands for a schedule without runs; raise MaxRuns, or dismiss it"
 	case x.ParentsDropped:
 		return "its results were beyond what a paused follower keeps; dismiss it"
 	case StoredParents(x) < x.ParentCount:
@@ -83,18 +85,26 @@ func (r records) Debtor(id string, job *Job, st *Schedule) (Debtor, error) {
 
 // IsOpen reports whether work that never ran has still to be done. It has not if its job or schedule is gone or has ended
 // before it, if later runs have used up MaxRuns, or if a backfill has covered it.
+// The record of a schedule without runs is open until MaxRuns allows one.
 func (r records) IsOpen(d Debtor, exec string, x *Execution) (bool, error) {
 	if d.Definition == nil || d.State.GetGeneration() != x.Generation {
 		return false, nil
 	}
-	allowsRun := func(st *Schedule) bool { return d.Definition.MaxRuns == 0 || st.Runs < uint64(d.Definition.MaxRuns) }
+	isOpenIn := func(st *Schedule) bool {
+		allowsRun := d.Definition.MaxRuns == 0 || st.Runs < uint64(d.Definition.MaxRuns)
+		if x.Reason != Reason_REASON_MAX_RUNS {
+			return allowsRun
+		}
+		hasSchedule := x.Group != "" || d.Definition.Schedule != ""
+		return hasSchedule && !allowsRun && st.Runs <= x.RunsBefore
+	}
 	switch {
 	case IsGroupRun(x):
 		g, err := r.GroupSchedule(d.Job, x.Group)
-		return !HasLeft(g, exec, x) && !IsAfterEnd(g, x.Due) && !HasLapsed(g, x.Due) && allowsRun(g.State), err
+		return !HasLeft(g, exec, x) && !IsAfterEnd(g, x.Due) && !HasLapsed(g, x.Due) && isOpenIn(g.State), err
 	case x.Origin == Origin_ORIGIN_SCHEDULE:
 		backfills, err := r.Backfills(d.Job)
-		return allowsRun(d.State) && !IsBackfilled(backfills, x.Due, max(x.Due, x.RangeTo)), err
+		return isOpenIn(d.State) && !IsBackfilled(backfills, x.Due, max(x.Due, x.RangeTo)), err
 	}
 	return true, nil
 }

@@ -208,7 +208,7 @@ export function executionButtons(x, after) {
   if (!x.final) {
     return h('span', { class: 'buttons' }, awaitsRetry(x) && button('redrive', 'Retry now', run('retry'), name('Retry now')), moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
-  const canRun = x.status !== 'succeeded' && x.reason !== 'depth';
+  const canRun = x.status !== 'succeeded' && !['depth', 'max_runs'].includes(x.reason);
   const isLoss = failures.includes(x.status) || isLeftOut(x);
   const verb = neverRan(x) ? 'Run late' : 'Run again';
   const buttons = [canRun && button('redrive', verb, run('redrive'), name(verb)), isLoss && !x.dismissed && button('redrive', 'Dismiss', run('dismiss'), name('Dismiss'))].filter(Boolean);

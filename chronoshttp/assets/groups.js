@@ -26,7 +26,7 @@ const named = (job, group) => ['The group ', h('code', { class: 'group' }, group
 async function pause(job, group) {
   const done = await ask({
     title: group ? 'Pause this group?' : `Pause a group of ${job}?`, confirm: 'Pause group', fields: group ? [note] : [{ name: 'group', label: 'Group' }, note],
-    text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times. Running attempts and other groups continue.'].filter(Boolean),
+    text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times, which are not owed. Running attempts and other groups continue.'].filter(Boolean),
     act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
   });
   if (done) toast('Paused the group');

@@ -91,3 +91,26 @@ func TestJobOfCustomersAppearsOnce(t *testing.T) {
 	b.confirm()
 	b.has("main", "Run again by")
 }
+
+func TestResumeNamesAHoliday(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	st.start(t)(func(s *troubles.Service) {
+		s.MustHandle(rig.Succeed)
+		s.MustPut(chronos.Job{ID: "bill", Handler: "h", Misfire: chronos.MisfireAll})
+		_, err := s.Schedule(s.Ctx, "bill", "ann", chronos.Cron("* * * * *"), nil)
+		s.Must(err)
+		s.Pass(time.Second)
+		s.Must(s.PauseGroup(chronos.WithActor(s.Ctx, "support"), "bill", "ann", ""))
+		s.Pass(2 * time.Minute)
+	})
+	b.open(st.base, "")
+	b.visit("jobs/bill")
+	b.click("[aria-label^='Resume']")
+	b.confirm()
+	b.has(".after-pause", "skipped 2 runs. Nothing is owed")
+	b.inspect("holiday", 700)
+	b.click(".after-pause a")
+	b.click(".head [aria-label^='Run now']")
+	b.has("dialog", "Run 2 due times now?")
+}

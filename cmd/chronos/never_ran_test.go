@@ -97,19 +97,57 @@ func TestFailureOfACustomerWhoHasLeft(t *testing.T) {
 
 // Pauses without a run between them share one record.
 func TestResumeNamesOnlyItsOwnPause(t *testing.T) {
-	for what, j := range map[string]chronos.Job{"book": eachMinute, "book --group ann": {}} {
-		inBank(t, j, func(_ *testing.T, b *bank) {
+	inBank(t, eachMinute, func(_ *testing.T, b *bank) {
+		b.mended = true
+		first := b.pauseFor("book", 2)
+		second := b.pauseFor("book", 3)
+		b.pauseFor("book", 4)
+		b.says(exitDone, second+" --dry-run", "3 runs are selected")
+		b.says(exitDone, strings.Replace(second, "redrive", "dismiss", 1)+" --dry-run", "0 runs are selected", "3 runs are left out")
+		b.says(exitDone, second+" --wait", "3 runs succeeded")
+		b.says(exitDone, first+" --wait", "2 runs succeeded")
+	})
+}
+
+func TestResumeNamesOnlyItsOwnHoliday(t *testing.T) {
+	inBank(t, chronos.Job{Misfire: chronos.MisfireAll}, func(_ *testing.T, b *bank) {
+		b.mended = true
+		b.subscribe("ann", "* * * * *")
+		first := b.pauseFor("book --group ann", 2)
+		second := b.pauseFor("book --group ann", 3)
+		b.says(exitDone, "pause book --group ann")
+		time.Sleep(4 * time.Minute)
+		b.says(exitDone, "resume book --group ann", "skipped 4 runs, for which nothing is owed")
+		b.says(exitDone, "status", "Nothing needs attention")
+		b.says(exitDone, "redrive book --all --never-ran --dry-run", "0 runs are selected")
+		b.says(exitDone, second+" --wait", "3 runs succeeded")
+		b.says(exitDone, first+" --wait", "2 runs succeeded")
+	})
+}
+
+func TestResumeAfterAFailureNamesOwedRuns(t *testing.T) {
+	inBank(t, chronos.Job{Misfire: chronos.MisfireAll, PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
+		b.subscribe("ann", "* * * * *")
+		time.Sleep(3*time.Minute + time.Second)
+		b.says(exitDone, b.printedRedrives("resume book --group ann", 1)[0]+" --dry-run", "2 runs are selected")
+	})
+}
+
+func TestPrintedDismissalOfSchedulesWithoutRuns(t *testing.T) {
+	for _, customers := range [][]string{{"ann"}, {"ann", "bob"}} {
+		inBank(t, chronos.Job{MaxRuns: 1}, func(_ *testing.T, b *bank) {
 			b.mended = true
-			if j.Schedule.IsZero() {
-				b.subscribe("ann", "* * * * *")
+			for _, name := range customers {
+				b.subscribe(name, "* * * * *")
+				time.Sleep(61 * time.Second)
+				b.subscribe(name, "0 * * * *")
 			}
-			first := b.pauseFor(what, 2)
-			second := b.pauseFor(what, 3)
-			b.pauseFor(what, 4)
-			b.says(exitDone, second+" --dry-run", "3 runs are selected")
-			b.says(exitDone, strings.Replace(second, "redrive", "dismiss", 1)+" --dry-run", "0 runs are selected", "3 runs are left out")
-			b.says(exitDone, second+" --wait", "3 runs succeeded")
-			b.says(exitDone, first+" --wait", "2 runs succeeded")
+			b.says(exitDone, "why book --group ann", "MaxRuns")
+			found, err := b.r.Findings(b.r.Ctx)
+			b.r.Must(err)
+			_, line, _ := strings.Cut(found[0].Repair, "chronos ")
+			b.says(exitDone, line)
+			b.says(exitDone, "status", "Nothing needs attention")
 		})
 	}
 }
@@ -164,7 +202,7 @@ func TestResumeGroupsBefore(t *testing.T) {
 		for _, wrong := range []string{"book --groups-before=", "--all" + flag, "book --group later" + flag} {
 			b.says(exitUsage, "resume "+wrong)
 		}
-		b.says(exitDone, "resume book"+flag, "1 group is resumed", "chronos redrive book --group forgotten")
+		b.says(exitDone, "resume book"+flag, "1 group is resumed", "skipped 1 run", "chronos redrive book:")
 		b.says(exitDone, "paused-groups book", "broken", "holiday", "later", "!forgotten")
 	})
 }

@@ -24,7 +24,7 @@ With --group, only that group stops, with its schedule, retries and later items.
 That excludes --until and --hold-all.
 
 Skipped due times of a job with MisfireAll stay owed, and "chronos status" asks
-you to run them. If a customer owes nothing for the pause, dismiss them.`,
+you to run them. But the pause of a group is a holiday: nothing is owed for it.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
   chronos pause bookings --group account/17 --note "disputed"`,

@@ -14,6 +14,9 @@ type skipped struct {
 	From      time.Time `json:"from"`
 	To        time.Time `json:"to"`
 	EndedFrom time.Time `json:"ended_from,omitzero"`
+	// A bulk redrive leaves so many of the runs, which have these records.
+	Excused    int      `json:"excused,omitempty"`
+	ExcusedIDs []string `json:"excused_ids,omitempty"`
 
 	// The command adds these fields.
 	Job     string `json:"job,omitempty"`
@@ -66,6 +69,39 @@ func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) 
 		return nil
 	}
 	slices.SortFunc(pauses, func(a, b skipped) int { return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Group, b.Group)) })
+	var wanted []skipped
+	for _, s := range pauses {
+		s.N -= s.Excused
+		if s.N > 0 {
+			wanted = append(wanted, s)
+		}
+	}
+	return cmp.Or(c.reportWanted(ctx, a, wanted), c.reportExcused(pauses))
+}
+
+// reportExcused is reportSkipped for the runs that are not owed.
+func (c *command) reportExcused(pauses []skipped) error {
+	var ids []string
+	runs := 0
+	for _, s := range pauses {
+		runs += s.Excused
+		ids = append(ids, s.ExcusedIDs...)
+	}
+	if runs == 0 {
+		return nil
+	}
+	err := c.say("The pause has skipped %s, for which nothing is owed. To run that anyway:", plural(runs, "run"))
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = c.printAdvice("chronos redrive " + ids[i])
+	}
+	return err
+}
+
+// reportWanted is reportSkipped for the runs that a bulk redrive takes.
+func (c *command) reportWanted(ctx context.Context, a *api, pauses []skipped) error {
+	if len(pauses) == 0 {
+		return nil
+	}
 	all := joinSkipped(pauses)
 	if len(pauses) > 1 && a.selectsNoMore(ctx, all) {
 		pauses = []skipped{all}

@@ -115,7 +115,8 @@ var shortReasons = map[string]string{
 	"catch_up": "left out by the misfire policy", "catch_up_max": "too many were missed", "buffer": "too many were waiting", "edit": "job was changed",
 	"node": "no node for it", "restore": "backup was restored", "request": "somebody asked", "zone": "time zone has changed",
 	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row", "replaced": "a newer trigger replaced it",
-	"stuck": "handler did not return", "shutdown": "its process stopped",
+	"max_runs": "MaxRuns leaves the new schedule no run",
+	"stuck":    "handler did not return", "shutdown": "its process stopped",
 }
 
 var waitsFor = map[string]string{

@@ -210,7 +210,7 @@ func (e *explanation) aboutRun(x run) {
 	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced" && !x.Dismissed:
 		e.addFinding("failed", "fix the cause, then: chronos redrive "+x.ID, "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
 		e.findings[len(e.findings)-1].Output = x.lastLines()
-	case x.neverRan() && !x.Dismissed && x.Reason != "depth":
+	case x.neverRan() && !x.Dismissed && x.Reason != "depth" && x.Reason != "max_runs":
 		e.addFinding(x.Status, "to run it now: chronos redrive "+x.ID, "%s never ran: %s", subject, sentence(outcomeText(x)))
 	default:
 		e.addFinding(x.Status, noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
@@ -449,7 +449,7 @@ var notRunReasons = map[string]string{
 	"window": "it was missed for longer than catch_up_window", "catch_up": "no node could start it then, and the misfire policy left it out",
 	"catch_up_max": "more due times were missed than catch_up_max", "buffer": "too many runs were waiting", "edit": "the job was changed",
 	"node": "no node could run it", "restore": "a backup was restored", "request": "somebody skipped it", "zone": "new time-zone data moved it",
-	"deleted": "the job was deleted", "depth": "too many jobs followed each other",
+	"deleted": "the job was deleted", "depth": "too many jobs followed each other", "max_runs": "earlier schedules had used up MaxRuns",
 }
 
 // aboutHandler says that no node could run the job, unless a waiting run has shown that.

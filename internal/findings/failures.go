@@ -40,6 +40,8 @@ func (l *look) checkEnded(x *execution) {
 	case x.hasFailed():
 		l.checkFailure(x)
 	case !l.needsRepair(x):
+	case x.Reason == store.Reason_REASON_MAX_RUNS:
+		l.count(&x.job.withoutRuns, x, x.EndedAt)
 	case x.Origin == store.Origin_ORIGIN_TRIGGER:
 		l.count(&x.job.dropped, x, x.EndedAt)
 	default:

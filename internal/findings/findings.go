@@ -35,6 +35,7 @@ type Finding struct {
 	ofWholeJob   bool      // it can explain the findings of all groups of its job
 	isRetried    bool      // its execution is one of those that AttemptsFailing counts
 	isOwed       bool      // it is about owed work, which has a repair of its own
+	lacksRuns    bool      // it is about schedules without runs, which have one, too
 	countsFrom   time.Time // the end of the oldest failure that it counts, which may be after Since
 	isLastRun    bool      // its only failure is the newest run of a schedule
 	isPast       bool      // its job has succeeded since its last failure
@@ -53,7 +54,7 @@ type Subject struct{ Node, Kind, Job, Group, Execution string }
 type identity struct {
 	code                           Code
 	node, kind, job, group, shared string
-	isOwed                         bool
+	isOwed, lacksRuns              bool
 }
 
 func (f *Finding) identity() identity {
@@ -62,7 +63,7 @@ func (f *Finding) identity() identity {
 		s.Group = ""
 	}
 	if s.Job != "" {
-		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed}
+		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed, lacksRuns: f.lacksRuns}
 	}
 	return identity{code: f.Code, node: s.Node, kind: s.Kind}
 }

@@ -70,7 +70,7 @@ var whyLeftOut = map[store.Reason]string{
 	store.Reason_REASON_NODE:         "for lack of a node",
 	store.Reason_REASON_DEPTH:        "because too many jobs follow each other",
 	store.Reason_REASON_PAUSED:       "during a pause",
-	store.Reason_REASON_EDIT:         "before an edit",
+	store.Reason_REASON_EDIT:         "at an edit",
 	store.Reason_REASON_DELETED:      "before a release without the job",
 	store.Reason_REASON_ZONE:         "because of new time-zone data",
 }
@@ -109,6 +109,27 @@ func (l *look) checkOwed(j *job) {
 	l.add(&Finding{
 		Code: Dropped, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), Repair: repair, isOwed: true,
 		Text: sentence("job %s has left out %s %s, and %s", j.id, l.amount(t, noun), why, rest),
+	})
+}
+
+// checkWithoutRuns makes one finding of the new schedules that MaxRuns leaves without a run.
+func (l *look) checkWithoutRuns(j *job) {
+	t := j.withoutRuns
+	if t.count == 0 {
+		return
+	}
+	repair := "raise Job.MaxRuns"
+	if t.group != "" {
+		repair += ", or repair the group's earlier runs, and call Unschedule and Schedule to count anew"
+	}
+	records := t.subject.Execution
+	if t.count > 1 && j.owed.count == 0 { // or it could give up owed due times, too
+		records = j.id + " --all --never-ran --owed --status dropped"
+	}
+	l.add(&Finding{
+		Code: Dropped, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), lacksRuns: true,
+		Text:   sentence("job %s has %s without any run, because earlier runs have used up Job.MaxRuns", j.id, l.amount(t, "new schedule")),
+		Repair: repair + "; or accept it: chronos dismiss " + records,
 	})
 }
 

@@ -128,7 +128,8 @@ type job struct {
 	waits             bool           // due work has waited long for capacity
 
 	longRunning, retrying, dropped, owed, leftOut tally
-	droppedResults                                int // of owed
+	droppedResults                                int   // of owed
+	withoutRuns                                   tally // new schedules
 	failed                                        failures
 	failedSinceSuccess                            int // attempts of the executions in retrying
 	begunSinceSuccess                             int // of those executions
@@ -308,5 +309,6 @@ func (l *look) checkTallies(j *job) {
 	l.checkLeftOutByRestore(j)
 	l.checkDropped(j)
 	l.checkOwed(j)
+	l.checkWithoutRuns(j)
 	l.checkGroupPauses(j)
 }

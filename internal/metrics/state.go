@@ -107,7 +107,7 @@ var outcomes = map[chronos.Status][]chronos.Reason{
 		chronos.ReasonCatchUp, chronos.ReasonCatchUpMax, chronos.ReasonWindow, chronos.ReasonDeadline,
 		chronos.ReasonEdit, chronos.ReasonDeleted, chronos.ReasonZone, chronos.ReasonNode,
 	},
-	chronos.StatusDropped: {chronos.ReasonBuffer},
+	chronos.StatusDropped: {chronos.ReasonBuffer, chronos.ReasonMaxRuns},
 }
 
 // reportEnded reports the counts of ended executions, and 0 for each status and reason that has not occurred yet. A

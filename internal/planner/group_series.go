@@ -207,6 +207,7 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 		due, err = times.AfterPut(s.ID(), def, old, startOver, now)
 	}
 	edit.NextDue = due.Next
+	edit.LeftOut = due.LeftOut
 	edit.Passed = append(edit.Passed, s.splitAtExcuses(times, old, due.Missed, now)...)
 	return edit, err
 }

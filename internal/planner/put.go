@@ -25,6 +25,8 @@ type DueAfterPut struct {
 	Next int64
 	// Missed are missed due times that do not count any more.
 	Missed *raftfsm.Span
+	// LeftOut is what the new schedule does not run, nil if nothing needs a record.
+	LeftOut *raftfsm.LeftOut
 	// MovedDue is the job's next due time, converted to the new zone, if the Put moves the job. Otherwise it is 0.
 	MovedDue int64
 	// Ended means that the job does not exist, and has nothing left to do.
@@ -53,6 +55,15 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 	if err != nil {
 		return DueAfterPut{}, err
 	}
+	out, err := d.dueAfterEdit(job, def, sched, old, now)
+	if err == nil && d.Level() >= raftfsm.Level9 {
+		out.LeftOut = d.leftOutByEdit(job, def, sched, old, out.Next, now)
+	}
+	return out, err
+}
+
+// dueAfterEdit is AfterPut for a job that exists, and gets the schedule sched.
+func (d *DueTimes) dueAfterEdit(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, now time.Time) (_ DueAfterPut, err error) {
 	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
 	if sameSchedule { // an earlier move still applies
 		if sched, err = d.currentSchedule(job, old, now); err != nil {
@@ -68,7 +79,7 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return out, nil
 	}
 	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
-	if start, ok := justStarted(sched, now); ok && !sameSchedule && d.Level() >= raftfsm.Level8 {
+	if start, ok := justStarted(sched, now); ok && !sameSchedule && !maxRunsUsedUp(def, old.State) && d.Level() >= raftfsm.Level8 {
 		switch d.stageOf(job, old, start, now) {
 		case awaitsStart: // the new start takes the place of the old one
 			return DueAfterPut{Next: start}, nil
@@ -210,14 +221,16 @@ func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *sc
 }
 
 // carryOverDelay keeps an edit from restarting a job's fixed delay: with 10 minutes of an hour left, 10
-// minutes stay. It reports false if no delay is under way, the edit changes its length, or the new
-// schedule has ended by then.
+// minutes stay. It reports false if no delay is under way, or the new schedule has ended by then. Another length
+// counts from now, unless a shorter one would then postpone the run.
 func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJob, now time.Time) (DueAfterPut, bool) {
 	delayEnds := old.Due()
 	if _, soon := old.StartsSoon(def, now); soon {
 		delayEnds = old.State.LastDue // the coming run is already committed; the edit replaces it
 	}
-	if delayEnds == 0 || def.FixedDelay != old.Job.Definition.FixedDelay {
+	oldDelay := old.Job.Definition.FixedDelay
+	wouldPostpone := def.FixedDelay < oldDelay && delayEnds < now.UnixNano()+def.FixedDelay
+	if delayEnds == 0 || (def.FixedDelay != oldDelay && !wouldPostpone) {
 		return DueAfterPut{}, false
 	}
 	delayBegan := time.Unix(0, delayEnds-def.FixedDelay)
@@ -323,12 +336,13 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 	return due, putID, err
 }
 
-// unlessGroupHad returns a due time, or 0 if a removed schedule of the same group has left a record of it.
+// unlessGroupHad returns a due time, or 0 if a removed schedule of the same group has left a record of it. A start that
+// an edit has left out does not count.
 func (d *DueTimes) unlessGroupHad(series string, due int64) (int64, error) {
 	had := false
 	err := d.View(func(r *store.Reader) error {
 		return eachExecution(r, series, due, func(_ string, x *store.Execution) (more bool, _ error) {
-			had = x.Due == due && store.IsGroupRun(x)
+			had = x.Due == due && store.IsGroupRun(x) && x.Reason != store.Reason_REASON_EDIT
 			return x.Due == due && !had, nil
 		})
 	})

@@ -170,19 +170,22 @@ func TestAbsenceIsAPause(t *testing.T) {
 }
 
 func TestJobReturnsWithAnotherSchedule(t *testing.T) {
-	for _, edited := range []func() chronos.Schedule{
-		func() chronos.Schedule { return chronos.Cron("0 */2 * * *") },
-		func() chronos.Schedule { return chronos.Schedule{} },
-		dailyFromNow,
+	for _, c := range []struct {
+		edited func() chronos.Schedule
+		owed   int
+	}{
+		{func() chronos.Schedule { return chronos.Cron("0 */2 * * *") }, 2},
+		{func() chronos.Schedule { return chronos.Schedule{} }, 2},
+		{dailyFromNow, 3}, // with its start
 	} {
 		inProgram(t, chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, rig.Succeed, func(p *program) {
 			p.StopFor(time.Second)
 			p.start(false)
 			p.StopFor(150 * time.Minute)
-			p.job.Schedule = edited()
+			p.job.Schedule = c.edited()
 			p.start(true)
 			p.wantSuccesses(0)
-			p.wantRedriven(neverRan, 2)
+			p.wantRedriven(neverRan, c.owed)
 		})
 	}
 }

@@ -1139,6 +1139,7 @@ type Put struct {
 	BaseWithdrawn uint64                 `protobuf:"varint,11,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"` // schedule.withdrawn it saw: the span leaves out due times that had a record then
 	MovedDue      int64                  `protobuf:"varint,20,opt,name=moved_due,json=movedDue,proto3" json:"moved_due,omitempty"`                // what base_due has become in another zone; a SkipRun moves with it. From feature level 6 on
 	ReturnsFrom   uint64                 `protobuf:"varint,21,opt,name=returns_from,json=returnsFrom,proto3" json:"returns_from,omitempty"`       // the version that has retired or removed the job, which goes on as the same; 0 = none. From feature level 8 on
+	LeftOut       *LeftOut               `protobuf:"bytes,22,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1257,6 +1258,66 @@ func (x *Put) GetReturnsFrom() uint64 {
 	return 0
 }
 
+func (x *Put) GetLeftOut() *LeftOut {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+// LeftOut says what an edit's new schedule does not run. From feature level 9 on.
+type LeftOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Start         int64                  `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"`                    // its first due time, which has just passed; 0 = none
+	AllRuns       bool                   `protobuf:"varint,2,opt,name=all_runs,json=allRuns,proto3" json:"all_runs,omitempty"` // earlier schedules have used up MaxRuns
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeftOut) Reset() {
+	*x = LeftOut{}
+	mi := &file_raftfsm_command_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeftOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeftOut) ProtoMessage() {}
+
+func (x *LeftOut) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
+func (*LeftOut) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *LeftOut) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *LeftOut) GetAllRuns() bool {
+	if x != nil {
+		return x.AllRuns
+	}
+	return false
+}
+
 // Delete removes a job and ends its executions, in bounded steps: Result.count is how many
 // are left.
 type Delete struct {
@@ -1276,7 +1337,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_raftfsm_command_proto_msgTypes[4]
+	mi := &file_raftfsm_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1349,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[4]
+	mi := &file_raftfsm_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1362,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{4}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Delete) GetJob() string {
@@ -1379,7 +1440,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_raftfsm_command_proto_msgTypes[5]
+	mi := &file_raftfsm_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1452,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[5]
+	mi := &file_raftfsm_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1465,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{5}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Pause) GetJob() string {
@@ -1444,7 +1505,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_raftfsm_command_proto_msgTypes[6]
+	mi := &file_raftfsm_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1456,7 +1517,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[6]
+	mi := &file_raftfsm_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1469,7 +1530,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{6}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Resume) GetJob() string {
@@ -1542,7 +1603,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_raftfsm_command_proto_msgTypes[7]
+	mi := &file_raftfsm_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1615,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[7]
+	mi := &file_raftfsm_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1628,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{7}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Fire) GetJob() string {
@@ -1665,7 +1726,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_raftfsm_command_proto_msgTypes[8]
+	mi := &file_raftfsm_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1738,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[8]
+	mi := &file_raftfsm_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1751,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{8}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Run) GetDue() int64 {
@@ -1732,7 +1793,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_raftfsm_command_proto_msgTypes[9]
+	mi := &file_raftfsm_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1744,7 +1805,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[9]
+	mi := &file_raftfsm_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1757,7 +1818,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{9}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Trigger) GetJob() string {
@@ -1876,7 +1937,7 @@ type PauseGroup struct {
 
 func (x *PauseGroup) Reset() {
 	*x = PauseGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[10]
+	mi := &file_raftfsm_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +1949,7 @@ func (x *PauseGroup) String() string {
 func (*PauseGroup) ProtoMessage() {}
 
 func (x *PauseGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[10]
+	mi := &file_raftfsm_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +1962,7 @@ func (x *PauseGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseGroup.ProtoReflect.Descriptor instead.
 func (*PauseGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{10}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PauseGroup) GetJob() string {
@@ -1929,7 +1990,7 @@ type ResumeGroup struct {
 
 func (x *ResumeGroup) Reset() {
 	*x = ResumeGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[11]
+	mi := &file_raftfsm_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2002,7 @@ func (x *ResumeGroup) String() string {
 func (*ResumeGroup) ProtoMessage() {}
 
 func (x *ResumeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[11]
+	mi := &file_raftfsm_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2015,7 @@ func (x *ResumeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeGroup.ProtoReflect.Descriptor instead.
 func (*ResumeGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{11}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ResumeGroup) GetJob() string {
@@ -1979,21 +2040,22 @@ type ScheduleGroup struct {
 	Timing  *store.Timing          `protobuf:"bytes,3,opt,name=timing,proto3" json:"timing,omitempty"`
 	Payload []byte                 `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
 	// These apply if the timing changes.
-	NextDue        int64   `protobuf:"varint,5,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`
-	Passed         []*Span `protobuf:"bytes,6,rep,name=passed,proto3" json:"passed,omitempty"`                                        // due times of the old timing that this edit passes
-	BaseGeneration uint64  `protobuf:"varint,7,opt,name=base_generation,json=baseGeneration,proto3" json:"base_generation,omitempty"` // of the schedule that the proposer saw
-	BaseVersion    uint64  `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
-	BaseDue        int64   `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
-	PausedThrough  int64   `protobuf:"varint,10,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // as in Fire
-	FirstSkipped   int64   `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`    // that of the GroupSchedule, in the new zone
-	KeepPayload    bool    `protobuf:"varint,12,opt,name=keep_payload,json=keepPayload,proto3" json:"keep_payload,omitempty"`       // an existing schedule keeps the payload that it has. From feature level 8 on
+	NextDue        int64    `protobuf:"varint,5,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`
+	Passed         []*Span  `protobuf:"bytes,6,rep,name=passed,proto3" json:"passed,omitempty"`                                        // due times of the old timing that this edit passes
+	BaseGeneration uint64   `protobuf:"varint,7,opt,name=base_generation,json=baseGeneration,proto3" json:"base_generation,omitempty"` // of the schedule that the proposer saw
+	BaseVersion    uint64   `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
+	BaseDue        int64    `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
+	PausedThrough  int64    `protobuf:"varint,10,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // as in Fire
+	FirstSkipped   int64    `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`    // that of the GroupSchedule, in the new zone
+	KeepPayload    bool     `protobuf:"varint,12,opt,name=keep_payload,json=keepPayload,proto3" json:"keep_payload,omitempty"`       // an existing schedule keeps the payload that it has. From feature level 8 on
+	LeftOut        *LeftOut `protobuf:"bytes,20,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2067,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2080,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScheduleGroup) GetJob() string {
@@ -2105,6 +2167,13 @@ func (x *ScheduleGroup) GetKeepPayload() bool {
 	return false
 }
 
+func (x *ScheduleGroup) GetLeftOut() *LeftOut {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
 // UnscheduleGroup removes the schedule of a group. From feature level 7 on.
 type UnscheduleGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2118,7 +2187,7 @@ type UnscheduleGroup struct {
 
 func (x *UnscheduleGroup) Reset() {
 	*x = UnscheduleGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2199,7 @@ func (x *UnscheduleGroup) String() string {
 func (*UnscheduleGroup) ProtoMessage() {}
 
 func (x *UnscheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2212,7 @@ func (x *UnscheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnscheduleGroup.ProtoReflect.Descriptor instead.
 func (*UnscheduleGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UnscheduleGroup) GetJob() string {
@@ -2186,7 +2255,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2267,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2280,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -2247,7 +2316,7 @@ type RetryNow struct {
 
 func (x *RetryNow) Reset() {
 	*x = RetryNow{}
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2259,7 +2328,7 @@ func (x *RetryNow) String() string {
 func (*RetryNow) ProtoMessage() {}
 
 func (x *RetryNow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2272,7 +2341,7 @@ func (x *RetryNow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNow.ProtoReflect.Descriptor instead.
 func (*RetryNow) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RetryNow) GetJob() string {
@@ -2307,7 +2376,7 @@ type StartTriggers struct {
 
 func (x *StartTriggers) Reset() {
 	*x = StartTriggers{}
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2388,7 @@ func (x *StartTriggers) String() string {
 func (*StartTriggers) ProtoMessage() {}
 
 func (x *StartTriggers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2401,7 @@ func (x *StartTriggers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartTriggers.ProtoReflect.Descriptor instead.
 func (*StartTriggers) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StartTriggers) GetJob() string {
@@ -2361,7 +2430,7 @@ type MoveTrigger struct {
 
 func (x *MoveTrigger) Reset() {
 	*x = MoveTrigger{}
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2442,7 @@ func (x *MoveTrigger) String() string {
 func (*MoveTrigger) ProtoMessage() {}
 
 func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2455,7 @@ func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTrigger.ProtoReflect.Descriptor instead.
 func (*MoveTrigger) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveTrigger) GetJob() string {
@@ -2421,7 +2490,7 @@ type SkipRun struct {
 
 func (x *SkipRun) Reset() {
 	*x = SkipRun{}
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2502,7 @@ func (x *SkipRun) String() string {
 func (*SkipRun) ProtoMessage() {}
 
 func (x *SkipRun) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2446,7 +2515,7 @@ func (x *SkipRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipRun.ProtoReflect.Descriptor instead.
 func (*SkipRun) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SkipRun) GetJob() string {
@@ -2475,7 +2544,7 @@ type CheckRate struct {
 
 func (x *CheckRate) Reset() {
 	*x = CheckRate{}
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2556,7 @@ func (x *CheckRate) String() string {
 func (*CheckRate) ProtoMessage() {}
 
 func (x *CheckRate) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2569,7 @@ func (x *CheckRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRate.ProtoReflect.Descriptor instead.
 func (*CheckRate) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckRate) GetKey() string {
@@ -2532,7 +2601,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2613,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2626,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Backfill) GetJob() string {
@@ -2616,7 +2685,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2697,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2710,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CancelBackfill) GetJob() string {
@@ -2686,7 +2755,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2767,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2780,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Cancel) GetJob() string {
@@ -2781,7 +2850,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2793,7 +2862,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2806,7 +2875,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Finish) GetJob() string {
@@ -2989,7 +3058,7 @@ type HandBack struct {
 
 func (x *HandBack) Reset() {
 	*x = HandBack{}
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3001,7 +3070,7 @@ func (x *HandBack) String() string {
 func (*HandBack) ProtoMessage() {}
 
 func (x *HandBack) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3014,7 +3083,7 @@ func (x *HandBack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandBack.ProtoReflect.Descriptor instead.
 func (*HandBack) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *HandBack) GetJob() string {
@@ -3104,7 +3173,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3185,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3198,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Open) GetNode() string {
@@ -3202,7 +3271,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3283,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3296,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Resolve) GetNode() string {
@@ -3280,7 +3349,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3361,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3374,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Expire) GetNode() string {
@@ -3353,7 +3422,7 @@ type Raise struct {
 
 func (x *Raise) Reset() {
 	*x = Raise{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3434,7 @@ func (x *Raise) String() string {
 func (*Raise) ProtoMessage() {}
 
 func (x *Raise) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3447,7 @@ func (x *Raise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Raise.ProtoReflect.Descriptor instead.
 func (*Raise) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Raise) GetLevel() uint32 {
@@ -3404,7 +3473,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3485,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3498,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Hold) GetNode() string {
@@ -3479,7 +3548,7 @@ type LimitJobs struct {
 
 func (x *LimitJobs) Reset() {
 	*x = LimitJobs{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3560,7 @@ func (x *LimitJobs) String() string {
 func (*LimitJobs) ProtoMessage() {}
 
 func (x *LimitJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3573,7 @@ func (x *LimitJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitJobs.ProtoReflect.Descriptor instead.
 func (*LimitJobs) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LimitJobs) GetNode() string {
@@ -3541,7 +3610,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3622,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3635,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Acquire) GetName() string {
@@ -3608,7 +3677,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +3689,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +3702,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Release) GetName() string {
@@ -3663,7 +3732,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3744,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3757,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Forget) GetNode() string {
@@ -3735,7 +3804,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3816,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3829,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Load) GetRestore() []byte {
@@ -3851,7 +3920,7 @@ type ClaimBackup struct {
 
 func (x *ClaimBackup) Reset() {
 	*x = ClaimBackup{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3863,7 +3932,7 @@ func (x *ClaimBackup) String() string {
 func (*ClaimBackup) ProtoMessage() {}
 
 func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3876,7 +3945,7 @@ func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
 func (*ClaimBackup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClaimBackup) GetNumber() uint64 {
@@ -3904,7 +3973,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3916,7 +3985,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3929,7 +3998,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -3958,7 +4027,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3970,7 +4039,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3983,7 +4052,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -4004,7 +4073,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4016,7 +4085,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4029,7 +4098,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -4050,7 +4119,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4131,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4144,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -4099,7 +4168,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4180,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4193,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Ready) GetJob() string {
@@ -4174,7 +4243,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4186,7 +4255,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4199,7 +4268,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -4229,7 +4298,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4241,7 +4310,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4323,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -4294,7 +4363,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4375,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4388,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Prune) GetJob() string {
@@ -4377,7 +4446,7 @@ type PruneExpired struct {
 
 func (x *PruneExpired) Reset() {
 	*x = PruneExpired{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4458,7 @@ func (x *PruneExpired) String() string {
 func (*PruneExpired) ProtoMessage() {}
 
 func (x *PruneExpired) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4471,7 @@ func (x *PruneExpired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneExpired.ProtoReflect.Descriptor instead.
 func (*PruneExpired) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PruneExpired) GetBefore() int64 {
@@ -4431,7 +4500,7 @@ type Shed struct {
 
 func (x *Shed) Reset() {
 	*x = Shed{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4443,7 +4512,7 @@ func (x *Shed) String() string {
 func (*Shed) ProtoMessage() {}
 
 func (x *Shed) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4456,7 +4525,7 @@ func (x *Shed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shed.ProtoReflect.Descriptor instead.
 func (*Shed) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Shed) GetExecutions() []string {
@@ -4485,7 +4554,7 @@ type BeginErasure struct {
 
 func (x *BeginErasure) Reset() {
 	*x = BeginErasure{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4497,7 +4566,7 @@ func (x *BeginErasure) String() string {
 func (*BeginErasure) ProtoMessage() {}
 
 func (x *BeginErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4510,7 +4579,7 @@ func (x *BeginErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginErasure.ProtoReflect.Descriptor instead.
 func (*BeginErasure) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BeginErasure) GetOfJob() bool {
@@ -4550,7 +4619,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4562,7 +4631,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4575,7 +4644,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Erase) GetErasure() uint64 {
@@ -4735,7 +4804,7 @@ type ErasedNotable struct {
 
 func (x *ErasedNotable) Reset() {
 	*x = ErasedNotable{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4816,7 @@ func (x *ErasedNotable) String() string {
 func (*ErasedNotable) ProtoMessage() {}
 
 func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4829,7 @@ func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
 func (*ErasedNotable) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ErasedNotable) GetId() []byte {
@@ -4795,7 +4864,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4807,7 +4876,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4820,7 +4889,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -4852,7 +4921,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4864,7 +4933,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4877,7 +4946,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -4936,7 +5005,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5017,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5030,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -5013,7 +5082,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5025,7 +5094,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +5107,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Redrive) GetJob() string {
@@ -5095,7 +5164,7 @@ type MakeUp struct {
 
 func (x *MakeUp) Reset() {
 	*x = MakeUp{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5176,7 @@ func (x *MakeUp) String() string {
 func (*MakeUp) ProtoMessage() {}
 
 func (x *MakeUp) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5189,7 @@ func (x *MakeUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MakeUp.ProtoReflect.Descriptor instead.
 func (*MakeUp) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *MakeUp) GetJob() string {
@@ -5194,7 +5263,7 @@ type KeepPayload struct {
 
 func (x *KeepPayload) Reset() {
 	*x = KeepPayload{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5275,7 @@ func (x *KeepPayload) String() string {
 func (*KeepPayload) ProtoMessage() {}
 
 func (x *KeepPayload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5288,7 @@ func (x *KeepPayload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepPayload.ProtoReflect.Descriptor instead.
 func (*KeepPayload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *KeepPayload) GetJob() string {
@@ -5270,7 +5339,7 @@ type DropResults struct {
 
 func (x *DropResults) Reset() {
 	*x = DropResults{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5282,7 +5351,7 @@ func (x *DropResults) String() string {
 func (*DropResults) ProtoMessage() {}
 
 func (x *DropResults) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5295,7 +5364,7 @@ func (x *DropResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropResults.ProtoReflect.Descriptor instead.
 func (*DropResults) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DropResults) GetJob() string {
@@ -5328,7 +5397,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5340,7 +5409,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5353,7 +5422,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
 }
 
 // Result is the answer to one command.
@@ -5375,7 +5444,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5387,7 +5456,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5400,7 +5469,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Result) GetCode() Code {
@@ -5484,7 +5553,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5496,7 +5565,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5509,7 +5578,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5541,7 +5610,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5553,7 +5622,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5566,7 +5635,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5624,7 +5693,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5636,7 +5705,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5649,7 +5718,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -5699,7 +5768,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5711,7 +5780,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5724,7 +5793,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -5814,7 +5883,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5826,7 +5895,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5839,7 +5908,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Heard) GetNode() string {
@@ -5975,7 +6044,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x120\n" +
 	"\x06status\x18\x05 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\x120\n" +
-	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\xb0\x03\n" +
+	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\xe8\x03\n" +
 	"\x03Put\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12<\n" +
 	"\n" +
@@ -5993,7 +6062,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"rollbackTo\x12%\n" +
 	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\x12\x1b\n" +
 	"\tmoved_due\x18\x14 \x01(\x03R\bmovedDue\x12!\n" +
-	"\freturns_from\x18\x15 \x01(\x04R\vreturnsFrom\"\xb8\x02\n" +
+	"\freturns_from\x18\x15 \x01(\x04R\vreturnsFrom\x126\n" +
+	"\bleft_out\x18\x16 \x01(\v2\x1b.chronos.raftfsm.v1.LeftOutR\aleftOut\":\n" +
+	"\aLeftOut\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\x03R\x05start\x12\x19\n" +
+	"\ball_runs\x18\x02 \x01(\bR\aallRuns\"\xb8\x02\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
@@ -6062,7 +6135,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xa6\x03\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xde\x03\n" +
 	"\rScheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
@@ -6076,7 +6149,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0epaused_through\x18\n" +
 	" \x01(\x03R\rpausedThrough\x12#\n" +
 	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\x12!\n" +
-	"\fkeep_payload\x18\f \x01(\bR\vkeepPayload\"\x88\x01\n" +
+	"\fkeep_payload\x18\f \x01(\bR\vkeepPayload\x126\n" +
+	"\bleft_out\x18\x14 \x01(\v2\x1b.chronos.raftfsm.v1.LeftOutR\aleftOut\"\x88\x01\n" +
 	"\x0fUnscheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
@@ -6405,175 +6479,178 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
 	(*Command)(nil),          // 2: chronos.raftfsm.v1.Command
 	(*Span)(nil),             // 3: chronos.raftfsm.v1.Span
 	(*Put)(nil),              // 4: chronos.raftfsm.v1.Put
-	(*Delete)(nil),           // 5: chronos.raftfsm.v1.Delete
-	(*Pause)(nil),            // 6: chronos.raftfsm.v1.Pause
-	(*Resume)(nil),           // 7: chronos.raftfsm.v1.Resume
-	(*Fire)(nil),             // 8: chronos.raftfsm.v1.Fire
-	(*Run)(nil),              // 9: chronos.raftfsm.v1.Run
-	(*Trigger)(nil),          // 10: chronos.raftfsm.v1.Trigger
-	(*PauseGroup)(nil),       // 11: chronos.raftfsm.v1.PauseGroup
-	(*ResumeGroup)(nil),      // 12: chronos.raftfsm.v1.ResumeGroup
-	(*ScheduleGroup)(nil),    // 13: chronos.raftfsm.v1.ScheduleGroup
-	(*UnscheduleGroup)(nil),  // 14: chronos.raftfsm.v1.UnscheduleGroup
-	(*Dismiss)(nil),          // 15: chronos.raftfsm.v1.Dismiss
-	(*RetryNow)(nil),         // 16: chronos.raftfsm.v1.RetryNow
-	(*StartTriggers)(nil),    // 17: chronos.raftfsm.v1.StartTriggers
-	(*MoveTrigger)(nil),      // 18: chronos.raftfsm.v1.MoveTrigger
-	(*SkipRun)(nil),          // 19: chronos.raftfsm.v1.SkipRun
-	(*CheckRate)(nil),        // 20: chronos.raftfsm.v1.CheckRate
-	(*Backfill)(nil),         // 21: chronos.raftfsm.v1.Backfill
-	(*CancelBackfill)(nil),   // 22: chronos.raftfsm.v1.CancelBackfill
-	(*Cancel)(nil),           // 23: chronos.raftfsm.v1.Cancel
-	(*Finish)(nil),           // 24: chronos.raftfsm.v1.Finish
-	(*HandBack)(nil),         // 25: chronos.raftfsm.v1.HandBack
-	(*Open)(nil),             // 26: chronos.raftfsm.v1.Open
-	(*Resolve)(nil),          // 27: chronos.raftfsm.v1.Resolve
-	(*Expire)(nil),           // 28: chronos.raftfsm.v1.Expire
-	(*Raise)(nil),            // 29: chronos.raftfsm.v1.Raise
-	(*Hold)(nil),             // 30: chronos.raftfsm.v1.Hold
-	(*LimitJobs)(nil),        // 31: chronos.raftfsm.v1.LimitJobs
-	(*Acquire)(nil),          // 32: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),          // 33: chronos.raftfsm.v1.Release
-	(*Forget)(nil),           // 34: chronos.raftfsm.v1.Forget
-	(*Load)(nil),             // 35: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),      // 36: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),           // 37: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 38: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 39: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 40: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 41: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 42: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 43: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 44: chronos.raftfsm.v1.Prune
-	(*PruneExpired)(nil),     // 45: chronos.raftfsm.v1.PruneExpired
-	(*Shed)(nil),             // 46: chronos.raftfsm.v1.Shed
-	(*BeginErasure)(nil),     // 47: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),            // 48: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),    // 49: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedParent)(nil),     // 50: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 51: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 52: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 53: chronos.raftfsm.v1.Redrive
-	(*MakeUp)(nil),           // 54: chronos.raftfsm.v1.MakeUp
-	(*KeepPayload)(nil),      // 55: chronos.raftfsm.v1.KeepPayload
-	(*DropResults)(nil),      // 56: chronos.raftfsm.v1.DropResults
-	(*Barrier)(nil),          // 57: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 58: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 59: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 60: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 61: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 62: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 63: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 64: chronos.store.v1.Notable
-	(store.Status)(0),        // 65: chronos.store.v1.Status
-	(store.Reason)(0),        // 66: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 67: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 68: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 69: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 70: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 71: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 72: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 73: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 74: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 75: chronos.store.v1.AttemptLog
+	(*LeftOut)(nil),          // 5: chronos.raftfsm.v1.LeftOut
+	(*Delete)(nil),           // 6: chronos.raftfsm.v1.Delete
+	(*Pause)(nil),            // 7: chronos.raftfsm.v1.Pause
+	(*Resume)(nil),           // 8: chronos.raftfsm.v1.Resume
+	(*Fire)(nil),             // 9: chronos.raftfsm.v1.Fire
+	(*Run)(nil),              // 10: chronos.raftfsm.v1.Run
+	(*Trigger)(nil),          // 11: chronos.raftfsm.v1.Trigger
+	(*PauseGroup)(nil),       // 12: chronos.raftfsm.v1.PauseGroup
+	(*ResumeGroup)(nil),      // 13: chronos.raftfsm.v1.ResumeGroup
+	(*ScheduleGroup)(nil),    // 14: chronos.raftfsm.v1.ScheduleGroup
+	(*UnscheduleGroup)(nil),  // 15: chronos.raftfsm.v1.UnscheduleGroup
+	(*Dismiss)(nil),          // 16: chronos.raftfsm.v1.Dismiss
+	(*RetryNow)(nil),         // 17: chronos.raftfsm.v1.RetryNow
+	(*StartTriggers)(nil),    // 18: chronos.raftfsm.v1.StartTriggers
+	(*MoveTrigger)(nil),      // 19: chronos.raftfsm.v1.MoveTrigger
+	(*SkipRun)(nil),          // 20: chronos.raftfsm.v1.SkipRun
+	(*CheckRate)(nil),        // 21: chronos.raftfsm.v1.CheckRate
+	(*Backfill)(nil),         // 22: chronos.raftfsm.v1.Backfill
+	(*CancelBackfill)(nil),   // 23: chronos.raftfsm.v1.CancelBackfill
+	(*Cancel)(nil),           // 24: chronos.raftfsm.v1.Cancel
+	(*Finish)(nil),           // 25: chronos.raftfsm.v1.Finish
+	(*HandBack)(nil),         // 26: chronos.raftfsm.v1.HandBack
+	(*Open)(nil),             // 27: chronos.raftfsm.v1.Open
+	(*Resolve)(nil),          // 28: chronos.raftfsm.v1.Resolve
+	(*Expire)(nil),           // 29: chronos.raftfsm.v1.Expire
+	(*Raise)(nil),            // 30: chronos.raftfsm.v1.Raise
+	(*Hold)(nil),             // 31: chronos.raftfsm.v1.Hold
+	(*LimitJobs)(nil),        // 32: chronos.raftfsm.v1.LimitJobs
+	(*Acquire)(nil),          // 33: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),          // 34: chronos.raftfsm.v1.Release
+	(*Forget)(nil),           // 35: chronos.raftfsm.v1.Forget
+	(*Load)(nil),             // 36: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),      // 37: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),           // 38: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),    // 39: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),      // 40: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),           // 41: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),            // 42: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),         // 43: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 44: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 45: chronos.raftfsm.v1.Prune
+	(*PruneExpired)(nil),     // 46: chronos.raftfsm.v1.PruneExpired
+	(*Shed)(nil),             // 47: chronos.raftfsm.v1.Shed
+	(*BeginErasure)(nil),     // 48: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),            // 49: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),    // 50: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedParent)(nil),     // 51: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 52: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 53: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 54: chronos.raftfsm.v1.Redrive
+	(*MakeUp)(nil),           // 55: chronos.raftfsm.v1.MakeUp
+	(*KeepPayload)(nil),      // 56: chronos.raftfsm.v1.KeepPayload
+	(*DropResults)(nil),      // 57: chronos.raftfsm.v1.DropResults
+	(*Barrier)(nil),          // 58: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 59: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 60: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 61: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 62: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 63: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 64: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 65: chronos.store.v1.Notable
+	(store.Status)(0),        // 66: chronos.store.v1.Status
+	(store.Reason)(0),        // 67: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 68: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 69: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 70: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 71: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 72: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 73: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 74: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 75: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 76: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	64, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	65, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
-	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
-	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
-	7,  // 5: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
-	8,  // 6: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
-	10, // 7: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	21, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	23, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	24, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	25, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	26, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	27, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	41, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	44, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	53, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	57, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	28, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	32, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	33, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	29, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	35, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	40, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	36, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	34, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	30, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	17, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	18, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	19, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	20, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	51, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	52, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	38, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	39, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	45, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	22, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	42, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	43, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	16, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
-	11, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
-	12, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	47, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	48, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	31, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
-	13, // 45: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
-	14, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
-	15, // 47: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
-	46, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	54, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
-	55, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	56, // 51: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	65, // 52: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	66, // 53: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	67, // 54: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	6,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
+	7,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
+	8,  // 5: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
+	9,  // 6: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
+	11, // 7: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
+	22, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	24, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	25, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	26, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	27, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	28, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	42, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	45, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	54, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	58, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	29, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	33, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	34, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	30, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	36, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	41, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	37, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	35, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	31, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	18, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	19, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	20, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	21, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	52, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	53, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	39, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	40, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	46, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	23, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	43, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	44, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	17, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	12, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	13, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	48, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	49, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	32, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	14, // 45: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
+	15, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
+	16, // 47: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
+	47, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
+	55, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	56, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	57, // 51: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	66, // 52: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	67, // 53: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	68, // 54: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
 	3,  // 55: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 56: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 57: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 58: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 59: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	68, // 60: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	69, // 61: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	70, // 62: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 63: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	3,  // 64: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	68, // 65: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	65, // 66: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	71, // 67: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	72, // 68: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	73, // 69: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	74, // 70: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	37, // 71: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	66, // 72: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	50, // 73: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	49, // 74: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	71, // 75: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	75, // 76: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 77: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	65, // 78: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	59, // 79: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	61, // 80: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	63, // 81: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	59, // 82: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	61, // 83: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	5,  // 56: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 57: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 58: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 59: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10, // 60: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	69, // 61: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	70, // 62: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	71, // 63: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 64: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,  // 65: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 66: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	69, // 67: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	66, // 68: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	72, // 69: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	73, // 70: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	74, // 71: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	75, // 72: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	38, // 73: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	67, // 74: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	51, // 75: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	50, // 76: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	72, // 77: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	76, // 78: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 79: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	66, // 80: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	60, // 81: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	62, // 82: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	64, // 83: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	60, // 84: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	62, // 85: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	86, // [86:86] is the sub-list for method output_type
+	86, // [86:86] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6633,7 +6710,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_KeepPayload)(nil),
 		(*Command_DropResults)(nil),
 	}
-	file_raftfsm_command_proto_msgTypes[47].OneofWrappers = []any{
+	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
@@ -6649,7 +6726,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

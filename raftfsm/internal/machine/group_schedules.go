@@ -177,6 +177,10 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 		e.noteLapse(s, c.Timing.Until)
 		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
 	}
+	if err := e.recordLeftOut(s, c.LeftOut); err != nil {
+		return s, err
+	}
+	delayGoesOn := s.state.NextDue != never && e.shortensDelay(s.record.Timing.GetFixedDelay(), c.Timing.FixedDelay)
 	s.record.Version++
 	s.record.FirstSkipped = c.FirstSkipped
 	s.record.Timing = &store.Timing{Schedule: c.Timing.Schedule, FixedDelay: c.Timing.FixedDelay, Until: c.Timing.Until, Since: e.now}
@@ -185,7 +189,7 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 	if c.NextDue == never || c.NextDue > e.now {
 		s.endCatchUp()
 	}
-	if s.fixedDelay() > 0 && s.state.Active > 0 { // the end of the run begins the delay
+	if s.fixedDelay() > 0 && s.state.Active > 0 && !delayGoesOn { // the end of the run begins the delay
 		return s, e.makeDueAgain(s, never)
 	}
 	return s, e.makeDueAgain(s, c.NextDue)

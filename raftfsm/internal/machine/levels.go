@@ -276,6 +276,8 @@ const (
 	keptResultsAreLimited
 	// Each requested pause of a group is a holiday, whoever has asked, and has its own records.
 	requestedPausesAreHolidays
+	// An edit that shortens a fixed delay neither waits for an active execution, nor restarts the delay of a recalled run.
+	shorterDelayPostponesNothing
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

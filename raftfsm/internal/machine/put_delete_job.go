@@ -170,7 +170,10 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.requeueEdited(job, old); err != nil {
 		return err
 	}
-	if err := e.rescheduleEdited(job, c); err != nil {
+	if err := e.rescheduleEdited(job, c, old); err != nil {
+		return err
+	}
+	if err := e.recordLeftOut(job.ownSeries(), c.LeftOut); err != nil {
 		return err
 	}
 	return e.writeVersion(job, c.RollbackTo)
@@ -178,11 +181,11 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 
 // rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets none
 // if it has reached MaxRuns, or if its fixed delay begins only when the active run ends.
-func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
+func (e *entry) rescheduleEdited(job *jobState, c *command.Put, old *store.Definition) error {
 	if c.MovedDue != 0 && job.state.SkipDue == c.BaseDue { // the same run, in another zone
 		job.state.SkipDue = c.MovedDue
 	}
-	waitsForActiveRun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
+	waitsForActiveRun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c, old)
 	next, err := e.dueWithinMaxRuns(job, c.NextDue)
 	if err != nil {
 		return err
@@ -210,10 +213,16 @@ func scheduleHasEnded(def *store.Definition, next int64, waitsForActiveRun bool)
 	return def.Schedule != "" && next == never && !waitsForActiveRun
 }
 
-// editKeepsRunningDelay reports whether an edit keeps the next due time. Then a fixed delay that has begun
-// continues, even while an execution is active.
-func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
-	return e.follows(editKeepsDelay) && c.BaseDue != 0 && c.NextDue == c.BaseDue
+// editKeepsRunningDelay reports whether an edit keeps the next due time, or shortens the fixed delay. Then a delay that
+// has begun continues, even while an execution is active.
+func (e *entry) editKeepsRunningDelay(c *command.Put, old *store.Definition) bool {
+	isNoLater := c.NextDue == c.BaseDue || e.shortensDelay(old.GetFixedDelay(), c.Definition.FixedDelay)
+	return e.follows(editKeepsDelay) && c.BaseDue != 0 && isNoLater
+}
+
+// shortensDelay reports whether an edit of a fixed delay must not postpone the next run.
+func (e *entry) shortensDelay(old, edited int64) bool {
+	return edited < old && e.follows(shorterDelayPostponesNothing)
 }
 
 // hadAllRuns reports whether the job has had as many runs as MaxRuns allows. Runs are counted when they are

@@ -275,7 +275,7 @@ func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int
 
 // dueAfterRecall returns the due time that replaces the unstarted run x, which an edit or pause at
 // recalledAt has deleted. Usually that is x's own. But a pause or a new schedule restarts a fixed delay:
-// after an edit at 12:00 that sets the delay to 10 minutes, the job is due at 12:10.
+// after an edit at 12:00 that sets the delay to 10 minutes, the job is due at 12:10. A shorter delay keeps x's time.
 func (e *entry) dueAfterRecall(job *jobState, x *store.Execution, recalledAt int64) (int64, error) {
 	delay := job.definition().FixedDelay
 	if delay <= 0 {
@@ -284,7 +284,11 @@ func (e *entry) dueAfterRecall(job *jobState, x *store.Execution, recalledAt int
 	if kept, err := e.editKeptSchedule(job, x); kept || err != nil {
 		return x.Due, err
 	}
-	return recalledAt + delay, nil
+	v, err := e.tx.Version(job.id, x.Version)
+	if e.shortensDelay(v.GetDefinition().GetFixedDelay(), delay) && !isPast(job.definition().Until, x.Due) {
+		return min(x.Due, recalledAt+delay), err
+	}
+	return recalledAt + delay, err
 }
 
 // makeDueAgain sets the next due time of a job whose schedule may have counted as ended.

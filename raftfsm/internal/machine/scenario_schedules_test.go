@@ -58,7 +58,16 @@ func (v *varied) scheduleGroup() *command.Command {
 			c.Passed = []*command.Span{span}
 		}
 	}
+	c.LeftOut = v.leftOut()
 	return scheduleCommand(c, g)
+}
+
+// leftOut draws no random number, so that chosen seeds keep their stories.
+func (v *varied) leftOut() *command.LeftOut {
+	if v.level() < command.Level9 {
+		return nil
+	}
+	return [12]*command.LeftOut{{Start: v.now - 1}, {AllRuns: true}, {Start: v.now - 1, AllRuns: true}}[len(v.logs)%12]
 }
 
 func (v *varied) unscheduleGroup() *command.Command {

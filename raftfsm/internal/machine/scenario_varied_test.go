@@ -235,6 +235,7 @@ func (v *varied) complete(put *command.Put) *command.Command {
 			put.ReturnsFrom = rec.Version
 		}
 	}
+	put.LeftOut = v.leftOut()
 	if put.Definition.Schedule == "" || v.oneIn(20) {
 		put.NextDue = never
 	}

@@ -333,6 +333,7 @@ const (
 	Reason_REASON_RESTORE      Reason = 15  // the job was restored from an older backup
 	Reason_REASON_MAX_LOST     Reason = 16  // the job allows no more lost attempts
 	Reason_REASON_DEPTH        Reason = 17  // too many jobs followed one another. From feature level 4 on
+	Reason_REASON_MAX_RUNS     Reason = 18  // the record stands for a new schedule without any run, and not for a due time. From feature level 9 on
 	Reason_REASON_REPLACED     Reason = 90  // a newer trigger of its group replaced it. From feature level 5 on
 	Reason_REASON_POSTPONED    Reason = 100 // of a pending attempt: its handler has asked to be called later. From feature level 6 on
 )
@@ -358,6 +359,7 @@ var (
 		15:  "REASON_RESTORE",
 		16:  "REASON_MAX_LOST",
 		17:  "REASON_DEPTH",
+		18:  "REASON_MAX_RUNS",
 		90:  "REASON_REPLACED",
 		100: "REASON_POSTPONED",
 	}
@@ -380,6 +382,7 @@ var (
 		"REASON_RESTORE":      15,
 		"REASON_MAX_LOST":     16,
 		"REASON_DEPTH":        17,
+		"REASON_MAX_RUNS":     18,
 		"REASON_REPLACED":     90,
 		"REASON_POSTPONED":    100,
 	}
@@ -3025,6 +3028,7 @@ type Execution struct {
 	OutputShed   bool       `protobuf:"varint,271,opt,name=output_shed,json=outputShed,proto3" json:"output_shed,omitempty"`      // the disk has needed the room of its output, so it serves as no previous success
 	Obligation   Obligation `protobuf:"varint,272,opt,name=obligation,proto3,enum=chronos.store.v1.Obligation" json:"obligation,omitempty"`
 	OwedSince    int64      `protobuf:"varint,273,opt,name=owed_since,json=owedSince,proto3" json:"owed_since,omitempty"`         // its time in owed/, from which its age counts; 0 = it is not there
+	RunsBefore   uint64     `protobuf:"varint,295,opt,name=runs_before,json=runsBefore,proto3" json:"runs_before,omitempty"`      // with REASON_MAX_RUNS: how many runs the series had. From feature level 9 on
 	RangeTimings []*Timing  `protobuf:"bytes,274,rep,name=range_timings,json=rangeTimings,proto3" json:"range_timings,omitempty"` // that have the due times of a range with more than one, newest first
 	PayloadKept  bool       `protobuf:"varint,275,opt,name=payload_kept,json=payloadKept,proto3" json:"payload_kept,omitempty"`   // payloads/{job}/{exec} has the shared payload with which it has begun its checkpoint
 	HeadStart    int64      `protobuf:"varint,276,opt,name=head_start,json=headStart,proto3" json:"head_start,omitempty"`         // its first attempt ranks as if it had waited so much longer
@@ -3738,6 +3742,13 @@ func (x *Execution) GetObligation() Obligation {
 func (x *Execution) GetOwedSince() int64 {
 	if x != nil {
 		return x.OwedSince
+	}
+	return 0
+}
+
+func (x *Execution) GetRunsBefore() uint64 {
+	if x != nil {
+		return x.RunsBefore
 	}
 	return 0
 }
@@ -8765,7 +8776,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x9b\x1d\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xbd\x1d\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8888,7 +8899,9 @@ const file_store_record_proto_rawDesc = "" +
 	"obligation\x18\x90\x02 \x01(\x0e2\x1c.chronos.store.v1.ObligationR\n" +
 	"obligation\x12\x1e\n" +
 	"\n" +
-	"owed_since\x18\x91\x02 \x01(\x03R\towedSince\x12>\n" +
+	"owed_since\x18\x91\x02 \x01(\x03R\towedSince\x12 \n" +
+	"\vruns_before\x18\xa7\x02 \x01(\x04R\n" +
+	"runsBefore\x12>\n" +
 	"\rrange_timings\x18\x92\x02 \x03(\v2\x18.chronos.store.v1.TimingR\frangeTimings\x12\"\n" +
 	"\fpayload_kept\x18\x93\x02 \x01(\bR\vpayloadKept\x12\x1e\n" +
 	"\n" +
@@ -9335,7 +9348,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eSTATUS_SKIPPED\x10\t\x12\x11\n" +
 	"\rSTATUS_MISSED\x10\n" +
 	"\x12\x12\n" +
-	"\x0eSTATUS_DROPPED\x10\v*\x91\x03\n" +
+	"\x0eSTATUS_DROPPED\x10\v*\xa6\x03\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x12\n" +
 	"\x0eREASON_OVERLAP\x10\x01\x12\x13\n" +
@@ -9356,6 +9369,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eREASON_RESTORE\x10\x0f\x12\x13\n" +
 	"\x0fREASON_MAX_LOST\x10\x10\x12\x10\n" +
 	"\fREASON_DEPTH\x10\x11\x12\x13\n" +
+	"\x0fREASON_MAX_RUNS\x10\x12\x12\x13\n" +
 	"\x0fREASON_REPLACED\x10Z\x12\x14\n" +
 	"\x10REASON_POSTPONED\x10d*Y\n" +
 	"\x06Origin\x12\x13\n" +

@@ -2029,6 +2029,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RunsBefore != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RunsBefore))
+		i--
+		dAtA[i] = 0x12
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.RedrivenUnder != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RedrivenUnder))
 		i--
@@ -8195,6 +8202,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.RedrivenUnder != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RedrivenUnder))
+	}
+	if m.RunsBefore != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RunsBefore))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -17623,6 +17633,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RedrivenUnder |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 295:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RunsBefore", wireType)
+			}
+			m.RunsBefore = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RunsBefore |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -1,0 +1,247 @@
+package billing
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// payFirstBill stores a schedule that is due at 01:00, and returns just after 01:30.
+func (s shop) payFirstBill(schedule chronos.Schedule) {
+	s.schedule(schedule, "")
+	s.AdvanceTo("01:30:00")
+	s.wantRuns("01:00")
+}
+
+func TestStartOfANewPlanIsOwed(t *testing.T) {
+	for _, old := range []chronos.Schedule{hourly, chronos.After(time.Hour), chronos.Every(time.Hour).StartingAt(rig.At("01:00:00"))} {
+		forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
+			s.payFirstBill(old)
+			plan := dailyFromNow()
+			s.schedule(plan, "")
+			s.schedule(plan, "daily")
+			s.schedule(plan.Until(time.Now().Add(3*day)), "daily")
+			s.schedule(dailyFromNow(), "daily") // a second click
+			s.wantRuns("")
+			s.wantOwed("1 due time")
+			pass(time.Minute)
+			s.schedule(chronos.Every(7*day).StartingAt(time.Now()), "weekly")
+			s.wantRedriven(neverRan, 2)
+			s.wantRuns("01:30 weekly, 01:31 weekly")
+			s.wantOwed("")
+		})
+	}
+}
+
+func TestWhichStartsAreOwed(t *testing.T) {
+	daily := chronos.Every(day)
+	for name, c := range map[string]struct {
+		job            chronos.Job
+		old, next      chronos.Schedule
+		ofJob, ofGroup int
+	}{
+		"before the last bill": {billing, hourly, daily.StartingAt(rig.At("00:58:00")), 1, 1},
+		"at the last bill":     {billing, hourly, daily.StartingAt(rig.At("01:00:00")), 0, 0},
+		"an import":            {billing, hourly, daily.StartingAt(rig.At("00:30:00")), 0, 0},
+		"without MisfireAll":   {chronos.Job{}, hourly, daily.StartingAt(rig.At("01:05:00")), 0, 0},
+		"the same interval":    {billing, daily.StartingAt(rig.At("00:10:00")), daily.StartingAt(rig.At("01:05:00")), 0, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forJobAndGroup(t, c.job, rig.Succeed, func(s shop) {
+				s.schedule(c.old, "")
+				s.AdvanceTo("01:05:01")
+				s.schedule(c.next, "")
+				s.wantRedriven(neverRan, map[string]int{"": c.ofJob, "ada": c.ofGroup}[s.group])
+			})
+		})
+	}
+}
+
+func TestChangeOfPlanDuringAPause(t *testing.T) {
+	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
+		s.payFirstBill(hourly)
+		s.Must(s.Pause(s.Ctx, "job", ""))
+		s.AdvanceTo("02:30:00")
+		s.schedule(dailyFromNow(), "")
+		pass(day + time.Hour)
+		s.Must(s.Resume(s.Ctx, "job"))
+		s.wantRedriven(neverRan, 3)
+		s.wantRuns("02:00, 02:30, 02:30")
+	})
+}
+
+func TestChangeOfPlanDuringAHoliday(t *testing.T) {
+	inShop(t, billing, rig.Succeed, func(s shop) {
+		s = s.of("ada")
+		s.payFirstBill(hourly)
+		s.Must(s.PauseGroup(s.Ctx, "job", "ada", ""))
+		s.schedule(dailyFromNow(), "")
+		s.Must(s.ResumeGroup(s.Ctx, "job", "ada"))
+		s.wantOwed("")
+		s.must(s.Redrive(s.Ctx, s.Ledger("job")[1].ID))
+		s.wantRuns("01:30")
+	})
+}
+
+func TestChangeOfPlanBesideAnOlderRelease(t *testing.T) {
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
+	forJobAndGroup(t, oneBill, rig.Succeed, func(s shop) {
+		s.payFirstBill(hourly)
+		s.schedule(dailyFromNow(), "")
+		if len(s.Ledger("job")) != 1 {
+			s.T.Errorf("an older node would not write %q", s.LedgerText("job"))
+		}
+	})
+}
+
+var oneBill = chronos.Job{Misfire: chronos.MisfireAll, MaxRuns: 1}
+
+func (s shop) allowRuns(n int) {
+	job := s.MustGet("job")
+	job.MaxRuns = n
+	s.MustPut(job)
+}
+
+func TestWhichSchedulesWithoutRunsAreReported(t *testing.T) {
+	old := hourly.UntilDay("2000-01-01")
+	for name, c := range map[string]struct {
+		next chronos.Schedule
+		want string
+	}{
+		"other times":  {chronos.Cron("15 * * * *"), "1 new schedule"},
+		"a new start":  {old.From(rig.At("01:30:00")), "1 new schedule"},
+		"a renewal":    {hourly.UntilDay("2000-01-02"), "1 new schedule"},
+		"no end":       {hourly, "1 new schedule"},
+		"a delay":      {chronos.After(time.Hour), "1 new schedule"},
+		"equal":        {old, ""},
+		"canceled":     {hourly.Until(rig.At("06:00:00")), ""},
+		"ended":        {chronos.Cron("15 * * * *").Until(rig.At("01:20:00")), ""},
+		"a break":      {old.ExceptDays("07-01"), ""},
+		"another zone": {old.In(rig.Zone("America/New_York")), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forJobAndGroup(t, chronos.Job{MaxRuns: 1}, rig.Succeed, func(s shop) {
+				s.payFirstBill(old)
+				s.schedule(c.next, "edited")
+				s.wantOwed(c.want)
+				s.AdvanceTo("04:00:00")
+				s.wantOwed(c.want)
+				s.wantRedriven(neverRan, 0)
+			})
+		})
+	}
+}
+
+func TestRepairsOfAScheduleWithoutRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		repair func(shop)
+		runs   string
+	}{
+		"a dismissal":    {func(s shop) { s.must(s.DismissAll(s.Ctx, neverRan)) }, ""},
+		"a higher limit": {func(s shop) { s.allowRuns(2) }, "02:15"},
+		"a removal": {func(s shop) {
+			s.of("").schedule(chronos.Schedule{}, "")
+			s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+		}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forJobAndGroup(t, oneBill, rig.Succeed, func(s shop) {
+				s.payFirstBill(hourly)
+				s.schedule(chronos.Cron("15 * * * *"), "")
+				s.wantOwed("1 new schedule")
+				c.repair(s)
+				s.wantOwed("")
+				_, err := s.Redrive(s.Ctx, s.Ledger("job")[1].ID)
+				rig.WantError(s.T, err, chronos.ErrConflict)
+				s.AdvanceTo("04:00:00")
+				s.wantRuns(c.runs)
+				s.wantOwed("")
+			})
+		})
+	}
+}
+
+func TestHigherMaxRunsOwesTheStartOfThePlan(t *testing.T) {
+	forJobAndGroup(t, oneBill, rig.Succeed, func(s shop) {
+		s.payFirstBill(hourly.Until(rig.At("01:10:00")))
+		s.schedule(chronos.Every(day).StartingAt(time.Now()), "")
+		s.wantOwed("1 new schedule")
+		s.allowRuns(2)
+		s.wantOwed("1 due time")
+		s.wantRedriven(neverRan, 1)
+		s.wantRuns("01:30")
+		s.wantOwed("")
+	})
+}
+
+func TestUnscheduleLetsAPlanCountAnew(t *testing.T) {
+	inShop(t, oneBill, rig.Succeed, func(s shop) {
+		s = s.of("ada")
+		s.payFirstBill(hourly)
+		plan := dailyFromNow()
+		s.schedule(plan, "")
+		s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+		s.schedule(plan, "")
+		s.wantRuns("01:30")
+		s.wantOwed("")
+	})
+}
+
+func TestShorterDelayNeverPostponesARun(t *testing.T) {
+	shorter := chronos.After(14 * time.Minute)
+	for name, c := range map[string]struct {
+		editedAfter time.Duration
+		next        chronos.Schedule
+		want        string
+	}{
+		"early":           {2 * time.Minute, shorter, "00:16, 00:30"},
+		"late":            {28 * time.Minute, shorter, "00:30"},
+		"about to start":  {30*time.Minute - 100*time.Millisecond, shorter, "00:30"},
+		"with an end":     {28 * time.Minute, shorter.Until(rig.At("00:35:00")), "00:30"},
+		"with a past end": {28 * time.Minute, shorter.Until(rig.At("00:29:00")), ""},
+		"longer":          {2 * time.Minute, chronos.After(35 * time.Minute), "00:37"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forJobAndGroup(t, chronos.Job{}, rig.Succeed, func(s shop) {
+				s.schedule(chronos.After(30*time.Minute), "")
+				pass(c.editedAfter)
+				s.schedule(c.next, "")
+				s.AdvanceTo("00:40:00")
+				s.wantRuns(c.want)
+			})
+		})
+	}
+}
+
+func TestShorterDelayKeepsAnOverdueRun(t *testing.T) {
+	forJobAndGroup(t, chronos.Job{}, rig.Succeed, func(s shop) {
+		s.schedule(chronos.After(30*time.Minute), "")
+		s.StopRun()
+		s.AdvanceTo("00:40:00")
+		s.schedule(chronos.After(14*time.Minute), "")
+		s.Start()
+		s.wantRuns("00:30")
+	})
+}
+
+func TestShorterDelayDoesNotWaitForARedrive(t *testing.T) {
+	slowRepair := func(ctx context.Context, x chronos.Execution) error {
+		if x.Attempt == 1 {
+			return rig.ErrBoom
+		}
+		return rig.Busy(20*time.Minute)(ctx, x)
+	}
+	forJobAndGroup(t, chronos.Job{Overlap: chronos.OverlapQueue}, slowRepair, func(s shop) {
+		s.schedule(chronos.After(30*time.Minute), "")
+		s.AdvanceTo("00:35:00")
+		s.must(s.Redrive(s.Ctx, s.Ledger("job")[0].ID))
+		s.wantRuns("00:30, 00:30")
+		s.schedule(chronos.After(22*time.Minute), "")
+		s.AdvanceTo("01:01:00")
+		s.wantRuns("00:57")
+	})
+}
