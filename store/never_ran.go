@@ -42,8 +42,13 @@ func WhyNoMakeUp(x *Execution) string {
 func IsByProgram(p *GroupPause) bool { return p != nil && p.Actor == "" }
 
 // HasLeft reports whether the schedule that has made a record was removed since. g is the group's present one, or nil.
+// A run that has passed to a later schedule (see MustPassTo) counts as made by that one.
 func HasLeft(g *GroupSchedule, exec string, x *Execution) bool {
-	return g == nil || g.Removed || g.State.Generation != KeyGeneration(exec) || (g.LeftAfter != 0 && x.Due <= g.LeftAfter)
+	if g == nil || g.Removed || g.State.Generation != KeyGeneration(exec) {
+		return true
+	}
+	hasPassed := x.ScheduleCreatedAt != 0 && x.ScheduleCreatedAt == g.CreatedAt
+	return g.LeftAfter != 0 && x.Due <= g.LeftAfter && !hasPassed
 }
 
 // IsAfterEnd reports whether Until ends the present schedule of a group before a due time. g may be nil.
