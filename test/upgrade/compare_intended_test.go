@@ -58,6 +58,12 @@ var intended = []intention{
 	{upTo8, "no bulk repair runs a failure beyond Until", untilEndsFailure},
 	{level8, "no bulk repair runs a skipped due time beyond the Until of a job's own schedule", untilEndsOwedWorkOfJob},
 	{level8, "a customer who returns does not owe what Until has ended", returnRevivesNothing},
+	{level8, "no bulk repair runs what a group's pause with an actor has skipped", holidayIsNotOwed},
+	{upTo8, "under MisfireAll, the start of a new plan has a record", startOfPlanIsRecorded},
+	{level8, "a bulk repair runs the start of a new plan", startOfPlanIsOwed},
+	{upTo8, "a new schedule that MaxRuns leaves without a run has a record", lackOfRunsIsRecorded},
+	{upTo8, "a shorter After postpones no run", shorterDelayKeepsRun},
+	{level8, "a bulk repair runs a failure whose retry has worked for the group's new schedule", passedFailureIsRepaired},
 }
 
 // addCall gives a run one more call of the work Plain, which ends the run.

@@ -25,6 +25,7 @@ const (
 	Switched      Theme = "switched"      // a job that leaves the code and returns
 	History       Theme = "history"       // failures and pauses under a Retention
 	Ends          Theme = "ends"          // a schedule that gets an end in the past
+	Plans         Theme = "plans"         // a customer who changes plan
 	Parent        Theme = "parent"
 	Follower      Theme = "follower"
 )

@@ -34,6 +34,9 @@ func (d *draft) ends() {
 
 // scheduleOf returns the schedule that an event stores.
 func scheduleOf(e Event) chronos.Schedule {
+	if e.IsDelay {
+		return chronos.After(e.Every).Until(rig.Epoch.Add(schedulesFor))
+	}
 	if e.Until == 0 {
 		return every(e.Every)
 	}

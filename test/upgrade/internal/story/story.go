@@ -51,6 +51,7 @@ type Event struct {
 	Items     []Item        // of Enqueue
 	Every     time.Duration // of Schedule
 	StartsNow bool          // of Schedule
+	IsDelay   bool          // of Schedule: Every counts from the end of a run
 	Until     time.Duration // of Schedule; 0 is the default
 	Payload   string        // of Schedule
 	StartOver bool          // of Redrive
