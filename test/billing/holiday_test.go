@@ -1,6 +1,9 @@
 package billing
 
 import (
+	"bytes"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos"
@@ -87,4 +90,24 @@ func TestHolidayAcrossAnUpgrade(t *testing.T) {
 			s.T.Errorf("the ledger has %q", s.LedgerText("job"))
 		}
 	})
+}
+
+func TestLogNamesWhatAHolidayHasSkipped(t *testing.T) {
+	var log bytes.Buffer
+	var id string
+	rig.PassesDays(t)
+	rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		s := shop{r, "ada"}
+		s.MustPut(billing)
+		s.Start()
+		s.schedule(hourly, "")
+		for _, end := range []string{"00:30:00", "02:30:00", "02:40:00"} {
+			s.restUntil("support", end)
+		}
+		s.wantRuns("")
+		id = s.Ledger("job")[0].ID
+	})
+	if text := log.String(); strings.Count(text, " skipped=") != 1 || !strings.Contains(text, "group=ada skipped="+id) {
+		t.Errorf("the log must name %s once:\n%s", id, text)
+	}
 }

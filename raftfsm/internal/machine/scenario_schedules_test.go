@@ -64,7 +64,7 @@ func (v *varied) scheduleGroup() *command.Command {
 
 // leftOut draws no random number, so that chosen seeds keep their stories.
 func (v *varied) leftOut() *command.LeftOut {
-	if v.level() < command.Level9 {
+	if v.level() < command.Level9 || !v.leavesOut {
 		return nil
 	}
 	return [12]*command.LeftOut{{Start: v.now - 1}, {AllRuns: true}, {Start: v.now - 1, AllRuns: true}}[len(v.logs)%12]

@@ -28,12 +28,13 @@ type varied struct {
 	hasty     bool                      // commands may need a higher feature level, which no proposer allows itself
 	busy      bool                      // most entries have no budget left, so that work stays half done
 	isCramped bool                      // see cramped
+	leavesOut bool                      // edits may have a LeftOut
 	cursors   []*command.Command        // commands that have left work for a repetition
 }
 
 // newVaried begins a scenario at a feature level. burst may be 0.
 func newVaried(t testing.TB, seed uint64, level uint32, burst int) *varied {
-	v := &varied{scenario: newScenario(t, seed), burst: burst}
+	v := &varied{scenario: newScenario(t, seed), burst: burst, leavesOut: seed%2 == 1}
 	v.keeps, v.saves, v.follows, v.grouped = true, v.oneIn(2), v.oneIn(3), level >= command.Level5 && v.oneIn(2)
 	v.drifts, v.hasty = v.oneIn(3), v.oneIn(8)
 	v.isCramped = burst == 0 && v.oneIn(8)
