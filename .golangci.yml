@@ -189,6 +189,7 @@ linters:
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/internal/disk
             - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/internal/lives
             - github.com/chronos-go/chronos/raftfsm/internal/command
             - github.com/chronos-go/chronos/raftfsm/internal/history
             - github.com/chronos-go/chronos/raftfsm/internal/rewrite
@@ -226,13 +227,14 @@ linters:
             - github.com/chronos-go/chronos/internal/disk
             - github.com/chronos-go/chronos/internal/fakeclock
             - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/internal/lives
           deny:
             - pkg: github.com/chronos-go/chronos$
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
             - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
             - pkg: github.com/chronos-go/chronos/internal
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
         below-root:
           list-mode: lax
           files: ["**/internal/findings/**", "**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
@@ -253,6 +255,7 @@ linters:
             - github.com/chronos-go/chronos/backup$
             - github.com/chronos-go/chronos/internal/backups
             - github.com/chronos-go/chronos/internal/errs
+            - github.com/chronos-go/chronos/internal/lives
             - github.com/chronos-go/chronos/internal/restore
             - github.com/chronos-go/chronos/raftfsm$
             - github.com/chronos-go/chronos/store$

@@ -382,6 +382,7 @@ func (s *Scheduler) autobackupNode() autobackup.Node {
 	return autobackup.Node{
 		Logger:      s.log,
 		State:       func() *store.Store { return s.node.Store() },
+		Notes:       s.notes,
 		WholeLog:    s.wholeLogState,
 		Write:       s.writeBackup,
 		Restore:     s.restoreAtStart,

@@ -276,6 +276,9 @@ type Scheduler struct {
 // No job starts before Run, because your program must register its handlers first. You may call
 // every other method at once.
 //
+// Snapshots, purges and automatic backups that are due begin in the background. If three processes in a row have ended
+// before such work was complete, New of a single process waits for it: up to 30 s for the files, and as long for a backup.
+//
 // In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
 // least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the memory in use stays near it,
 // and it outlasts Close.
@@ -321,6 +324,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		s.releasePort()
 		return nil, startError(store.ExplainAccess(options.Dir, err))
 	}
+	s.notePreviousLife()
 	s.agent.Open(s.node)
 	s.eventLog.Start()
 	if err := errors.Join(s.restorer.RemoveScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
@@ -468,11 +472,13 @@ func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defi
 	var working sync.WaitGroup
 	defer working.Wait()
 	working.Go(func() { s.rollout.serve(defining) })
+	shortRuns := s.shortRuns()
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
 		working.Go(func() { s.planner.Run(runCtx) })
 	}
 	s.accepting.Store(true)
 	defer s.accepting.Store(false)
+	working.Go(func() { s.checkAfterShortRuns(runCtx, shortRuns) })
 	select {
 	case <-runCtx.Done():
 		return nil

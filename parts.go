@@ -81,6 +81,7 @@ func (s *Scheduler) plannerConfig() planner.Config {
 		Retention:       s.options.Retention.forPlanner(),
 		ChosenRetention: s.chosenRetention.forPlanner(),
 		Now:             s.now,
+		Notes:           s.notes,
 		SimulatedClock:  s.options.hooks.Process != nil,
 		SharesEntries:   !fakeclock.InUse() || s.options.hooks.ShareOnFakeClock, // tests expect each run at its due time
 		DiskFull:        func() bool { return s.node.DiskFull() },

@@ -55,6 +55,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if err = errors.Join(err, errors.Join(failed...)); err != nil {
 		return err
 	}
+	if d.s.accepting.Load() && d.s.shortRuns() > 1 { // this declaration has missed checkAfterShortRuns
+		d.s.checkAllRetiring(ctx)
+	}
 	return d.removeKept(ctx, slices.Sorted(maps.Keys(kept)))
 }
 
@@ -141,12 +144,19 @@ func (s *Scheduler) watchAllRetiring() {
 		case <-s.node.Stopped():
 			return
 		}
-		for _, job := range s.retiring.list() {
-			s.checkRetiring(context.Background(), job)
-		}
+		s.checkAllRetiring(context.Background())
 		if s.retiring.stopIfEmpty() {
 			return
 		}
+	}
+}
+
+func (s *Scheduler) checkAllRetiring(ctx context.Context) {
+	for _, job := range s.retiring.list() {
+		if ctx.Err() != nil {
+			return
+		}
+		s.checkRetiring(ctx, job)
 	}
 }
 
@@ -269,7 +279,7 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (found bool, err error) {
 	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
 		mayStillRegister := s.now().Sub(time.Unix(0, node.At)) < registrationGrace
-		found = mayStillRegister || canRun(node, def)
+		found = canRun(node, def) || (mayStillRegister && !s.staysAbsent(def.Handler))
 		return !found, nil
 	})
 	return found, err

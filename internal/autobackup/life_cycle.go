@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -66,6 +67,8 @@ type Node struct {
 
 	// State returns what this node has applied.
 	State func() *store.Store
+	// Notes returns what earlier processes have left.
+	Notes func() *lives.Notebook
 	// WholeLog returns the state after all entries that this node has, also those that it has not applied.
 	WholeLog func(context.Context) *store.Snapshot
 	// Write writes a state as a backup. It completes the head.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -148,6 +149,7 @@ func newFakeNode(t *testing.T, name string, files *memoryStore, o Options) *fake
 		OthersGoOn:  func() bool { return n.othersGoOn },
 		Err:         func() error { return n.err },
 		Warnings:    func() []raftfsm.Warning { return n.warnings },
+		Notes:       func() *lives.Notebook { return &lives.Notebook{} },
 		Busy:        func(time.Duration) bool { return false },
 		TimeToClose: func() time.Duration { return n.timeToClose },
 	})

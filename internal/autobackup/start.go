@@ -3,9 +3,11 @@ package autobackup
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -19,9 +21,26 @@ func (l *LifeCycle) Start(ctx context.Context) error {
 	}
 	if l.options.writes() {
 		l.lock.Hold()
-		l.keeper = backups.Start(l.keeperConfig())
+		l.startKeeper(ctx)
 	}
 	return nil
+}
+
+// startKeeper begins to write backups. It waits for the first round if the last processes of a single node have all
+// ended before that, and without a last backup.
+func (l *LifeCycle) startKeeper(starting context.Context) {
+	notes := l.node.Notes()
+	mustWait := notes.Begin(lives.Backup, l.options.Interval)
+	done := make(chan struct{})
+	cfg := l.keeperConfig()
+	cfg.AfterRound = sync.OnceFunc(func() {
+		notes.Done(lives.Backup)
+		close(done)
+	})
+	l.keeper = backups.Start(cfg)
+	if mustWait && l.options.Cluster == nil {
+		lives.Await(starting, done)
+	}
 }
 
 // whatToRestore says which backup a new scheduler loads, and how long it waits for the lock.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -75,6 +76,7 @@ func (l *LifeCycle) writeLastBackup() {
 	if err := l.node.Err(); err == nil {
 		alone := l.options.Cluster == nil
 		l.last.err = l.keeper.WriteLast(ctx, alone)
+		l.node.Notes().Done(lives.Backup)
 	} else if !errors.Is(err, raftfsm.ErrSaved) && !l.keeper.HasAll() { // a node that has stopped itself may have a wrong state
 		l.last.err = errs.Translate(err)
 	}

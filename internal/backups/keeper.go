@@ -43,6 +43,8 @@ type Config struct {
 	Write func(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error
 	// Busy reports whether many attempts start within a time.
 	Busy func(within time.Duration) bool
+	// AfterRound is called after each round that Stop has not interrupted. It may be nil.
+	AfterRound func()
 }
 
 // Status is what a node knows of the backups.
@@ -142,6 +144,9 @@ func (k *Keeper) run(ctx context.Context) {
 			return
 		}
 		k.report(err)
+		if k.AfterRound != nil {
+			k.AfterRound()
+		}
 		hurried = k.rest(ctx, wait)
 	}
 }
@@ -195,6 +200,9 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	writes := k.Leads() || (hurried && k.Single)
 	if err != nil || !writes {
 		return wait, err
+	}
+	if isFirst := k.lastRound.IsZero(); isFirst && k.timeUntilDue(v) > 0 {
+		k.prunePile(ctx, v)
 	}
 	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
 		return wait, err

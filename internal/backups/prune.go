@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/lives"
 )
 
 // probation is how long another writer has to object before its backups are removed.
@@ -28,11 +30,19 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 	}
 }
 
+// prunePile removes the backups that pile up if processes keep ending between their upload and prune.
+func (k *Keeper) prunePile(ctx context.Context, v view) {
+	if v.isNew && len(k.surplus(v.files, time.Now())) >= lives.LikeAMinute && k.readBack(ctx, v.files[0], k.yield) == nil {
+		k.prune(ctx, v.files)
+	}
+}
+
 // surplus returns the files that may be removed, newest first. Several nodes can write the same content when
 // a cluster stops; such files count as one.
 func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
 	mayBeCopy := now.Sub(k.restoredAt) <= probation // the original may have restarted, and has yet to object
+	mayBeCopy = mayBeCopy && !hasOnlyShortWriters(files)
 	kept := 0
 	replacedAt := now
 	for i, f := range files {
@@ -56,6 +66,22 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 		}
 	}
 	return out
+}
+
+// hasOnlyShortWriters reports whether each of the last lives.LikeAMinute writers has ended within its probation. Such a
+// service restores at each start, and none of its processes would ever remove a backup of another.
+func hasOnlyShortWriters(files []File) bool {
+	writers := map[int64]bool{}
+	for _, f := range files {
+		if f.Time.Sub(time.UnixMilli(f.since)) > probation {
+			return false
+		}
+		writers[f.since] = true
+		if len(writers) == lives.LikeAMinute {
+			return true
+		}
+	}
+	return false
 }
 
 const day = 24 * time.Hour

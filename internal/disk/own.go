@@ -24,6 +24,9 @@ const (
 // ScratchDir is the folder of a node's directory that has a backup while it is restored.
 const ScratchDir = "chronos.restore"
 
+// NotesName is the file in which a process tells the next how far its periodic duties have come.
+const NotesName = "chronos.notes"
+
 const logName = "raft.db"
 
 // The files whose names a program could also choose: those of any node, and those of a member of a cluster.
@@ -33,7 +36,7 @@ var (
 )
 
 var (
-	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|seal|restore|reserve)|peers\.json|state|snapshots|quarantine)$`)
+	ownAtTop        = regexp.MustCompile(`^(raft\.(db|db\.new|last)|chronos\.(lock|running|seal|restore|reserve|notes)|peers\.json|state|snapshots|quarantine)$`)
 	ownInState      = regexp.MustCompile(`^(gen-\d{6,}|LOCK|CREATING|(CURRENT|CLEAN)(\.tmp)?)$`)
 	ownInQuarantine = regexp.MustCompile(`^\d{8}T\d{6}(Z-\d{3,}$|\.\d{9}Z-)`)
 	ownInSnapshots  = regexp.MustCompile(`^\d+-\d+-(\d+)(\.tmp)?$`) // term, index and millisecond

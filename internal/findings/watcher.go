@@ -29,6 +29,8 @@ type Watcher struct {
 	quit             chan struct{}
 	stop             func()
 	done             sync.WaitGroup
+
+	atOnce chan struct{} // see LookNow
 }
 
 // NewWatcher returns a Watcher that writes its lines with say. With polls, it also looks every calmLookEvery, for what
@@ -36,7 +38,7 @@ type Watcher struct {
 func NewWatcher(f *Finder, say func(level slog.Level, message string, args ...any), polls bool) *Watcher {
 	w := &Watcher{
 		finder: f, journal: journal{entries: map[identity]*entry{}}, polls: polls,
-		routine: make(chan struct{}, 1), notable: make(chan struct{}, 1), quit: make(chan struct{}),
+		routine: make(chan struct{}, 1), atOnce: make(chan struct{}, 1), notable: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
 	w.journal.say = func(level slog.Level, message string, args ...any) {
 		w.quickLooks = 0
@@ -67,6 +69,9 @@ func (w *Watcher) Observe(eff *raftfsm.Effects) {
 
 // LookSoon tells the Watcher of a change that may begin or end a finding.
 func (w *Watcher) LookSoon() { raise(w.notable) }
+
+// LookNow asks for a look without the usual delay, which a short process would not outlive.
+func (w *Watcher) LookNow() { raise(w.atOnce) }
 
 func raise(signal chan struct{}) {
 	select {
@@ -113,6 +118,8 @@ func (w *Watcher) await(wait time.Duration) bool {
 			if !isUrgent {
 				w.quickLooks = 0
 			}
+			return true
+		case <-w.atOnce:
 			return true
 		case <-notable:
 			notable = nil

@@ -10,6 +10,7 @@ import (
 	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -44,6 +45,8 @@ type Config struct {
 	SimulatedClock bool
 	// SharesEntries lets the runs of groups start up to 100 ms late if many follow each other closely.
 	SharesEntries bool
+	// Notes returns what earlier processes have left. Nil: there were none.
+	Notes func() *lives.Notebook
 	// BeforePass lets a test decide when a pass begins. It may be nil.
 	BeforePass func()
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
@@ -77,6 +80,10 @@ type Planner struct {
 
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
+	if cfg.Notes == nil {
+		notes := &lives.Notebook{}
+		cfg.Notes = func() *lives.Notebook { return notes }
+	}
 	p := &Planner{cfg: cfg, indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
 	p.janitor = newJanitor(cfg, p.Behind)
 	p.slots.changed = make(chan struct{}, 1)
@@ -139,10 +146,11 @@ func (p *Planner) Run(ctx context.Context) {
 	defer func() { p.attendance.sign(p.now(), 0) }()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	tasks.Go(func() { p.janitor.run(ctx) })
+	followsShortRun := p.countRun() > 0 && !p.cfg.SimulatedClock
+	tasks.Go(func() { p.janitor.run(ctx, followsShortRun) })
 	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
-	tasks.Go(func() { p.freeSlots(ctx) })
+	tasks.Go(func() { p.freeSlots(ctx, followsShortRun) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -96,19 +97,27 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 
 // run removes old records and events once a minute, until ctx ends. It has its own goroutine, so that this
 // delays no fire.
-func (j *janitor) run(ctx context.Context) {
+func (j *janitor) run(ctx context.Context, followsShortRun bool) {
 	j.setRunning(true)
 	defer j.setRunning(false)
 	every := pruneEvery
 	if j.cfg.SimulatedClock { // a test that skips years would spend most of its time here
 		every = pruneEverySimulated
 	}
-	for sleep(ctx, every) {
-		if err := j.prune(ctx); err != nil && ctx.Err() == nil {
+	report := func(err error) {
+		if err != nil && ctx.Err() == nil {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
 		}
-		if err := j.removeOldEvents(ctx); err != nil && ctx.Err() == nil {
-			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
+	}
+	if followsShortRun {
+		report(j.catchUp(ctx))
+	}
+	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *lives.Notes) { n.ShortRuns = 0 }) })
+	for sleep(ctx, every) {
+		report(j.prune(ctx))
+		report(j.removeOldEvents(ctx))
+		if ctx.Err() == nil {
+			noteLongRun()
 		}
 	}
 }

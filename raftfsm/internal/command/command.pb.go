@@ -5686,7 +5686,8 @@ type Disk struct {
 	Room          int64                  `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"` // bytes that its files may take beside those of other programs; 0 = none, or not known
 	Free          uint64                 `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`
 	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`
-	Full          bool                   `protobuf:"varint,4,opt,name=full,proto3" json:"full,omitempty"` // it refuses writes, or its state may not grow
+	Full          bool                   `protobuf:"varint,4,opt,name=full,proto3" json:"full,omitempty"`                                  // it refuses writes, or its state may not grow
+	LastingRoom   int64                  `protobuf:"varint,5,opt,name=lasting_room,json=lastingRoom,proto3" json:"lasting_room,omitempty"` // the room without shortages of less than an hour; 0 = the same as room
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5749,6 +5750,13 @@ func (x *Disk) GetFull() bool {
 	return false
 }
 
+func (x *Disk) GetLastingRoom() int64 {
+	if x != nil {
+		return x.LastingRoom
+	}
+	return 0
+}
+
 // Report is the leader's answer to a Beat: the status of the members.
 type Report struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -5762,6 +5770,7 @@ type Report struct {
 	RoomNode          string                 `protobuf:"bytes,11,opt,name=room_node,json=roomNode,proto3" json:"room_node,omitempty"`                              // the member whose disk decides that
 	FreesSpace        bool                   `protobuf:"varint,12,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`                       // large writes should wait for a member
 	Sheds             bool                   `protobuf:"varint,13,opt,name=sheds,proto3" json:"sheds,omitempty"`                                                   // the leader sheds history at the limit
+	LastingRoom       int64                  `protobuf:"varint,14,opt,name=lasting_room,json=lastingRoom,proto3" json:"lasting_room,omitempty"`                    // the room by which it does so; 0 = the same as room
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -5864,6 +5873,13 @@ func (x *Report) GetSheds() bool {
 		return x.Sheds
 	}
 	return false
+}
+
+func (x *Report) GetLastingRoom() int64 {
+	if x != nil {
+		return x.LastingRoom
+	}
+	return 0
 }
 
 // Heard is the status of one member.
@@ -6427,12 +6443,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vfrees_space\x18\v \x01(\bR\n" +
 	"freesSpace\x12#\n" +
 	"\rfollows_other\x18\f \x01(\bR\ffollowsOther\x12,\n" +
-	"\x04disk\x18\r \x01(\v2\x18.chronos.raftfsm.v1.DiskR\x04disk\"X\n" +
+	"\x04disk\x18\r \x01(\v2\x18.chronos.raftfsm.v1.DiskR\x04disk\"{\n" +
 	"\x04Disk\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x03R\x04room\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\x04R\x04free\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\x04R\x05total\x12\x12\n" +
-	"\x04full\x18\x04 \x01(\bR\x04full\"\xc1\x02\n" +
+	"\x04full\x18\x04 \x01(\bR\x04full\x12!\n" +
+	"\flasting_room\x18\x05 \x01(\x03R\vlastingRoom\"\xe4\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
@@ -6445,7 +6462,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\troom_node\x18\v \x01(\tR\broomNode\x12\x1f\n" +
 	"\vfrees_space\x18\f \x01(\bR\n" +
 	"freesSpace\x12\x14\n" +
-	"\x05sheds\x18\r \x01(\bR\x05sheds\"\xd7\x01\n" +
+	"\x05sheds\x18\r \x01(\bR\x05sheds\x12!\n" +
+	"\flasting_room\x18\x0e \x01(\x03R\vlastingRoom\"\xd7\x01\n" +
 	"\x05Heard\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +

@@ -72,6 +72,7 @@ func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ..
 // routineMessages are warnings of Raft about what happens in each rollout.
 var routineMessages = map[string]bool{
 	"found temporary snapshot":                   true, // one that is being written or removed
+	"failed to take snapshot":                    true, // Close interrupts it; the node reports other causes itself
 	"failed to get previous log":                 true, // a follower is behind
 	"appendEntries rejected, sending older logs": true, // and its leader finds out how far
 	"failed to get log":                          true, // so it gets a snapshot; the log itself reports damage

@@ -33,6 +33,9 @@ func (s State) Kept() int64 { return s.Bytes - s.History }
 // Limit returns the size from which history is shed, and then new work is refused.
 func (s State) Limit(room int64) int64 { return max(min(room/4, ceiling(room)-s.growth()), negligible) }
 
+// FitsInto returns a room in which the state is a little below its limit.
+func (s State) FitsInto() int64 { return 5 * s.Bytes }
+
 // ceiling is the largest state beside which a copy fits.
 func ceiling(room int64) int64 { return room / 20 * 9 }
 

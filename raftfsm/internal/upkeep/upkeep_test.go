@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -36,10 +37,12 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 		rewriter := rewrite.New(f.files.Directory, rewrite.Node{CatchUp: catchUp, Snapshot: f.snapshot, Writing: f.files.Writing}, log)
 		f.Keeper = New(f.files.Directory, rewriter, Node{
 			Propose: f.propose, RoomOfCluster: f.roomOfCluster, Now: time.Now,
-			RetryLevel:     func(error) slog.Level { return slog.LevelWarn },
-			ConfirmCurrent: func(context.Context) bool { return true },
-			Err:            func() error { return nil },
-			IsOpen:         yes, IsLeader: yes, LeaderSheds: yes, IsStopping: no, Follows: no, FreesSpace: no,
+			LastingRoomOfCluster: func(own, _ int64) int64 { return cmp.Or(f.clusterRoom.Load(), own) },
+			SnapshotIfDue:        func() error { return nil },
+			RetryLevel:           func(error) slog.Level { return slog.LevelWarn },
+			ConfirmCurrent:       func(context.Context) bool { return true },
+			Err:                  func() error { return nil },
+			IsOpen:               yes, IsLeader: yes, LeaderSheds: yes, IsStopping: no, Follows: no, FreesSpace: no,
 		}, Config{Log: log})
 		t.Cleanup(f.Wait)
 		test(t, f)

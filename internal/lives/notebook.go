@@ -1,0 +1,96 @@
+// Package lives carries periodic duties from one process to the next, so that they get done even if no process lives
+// until a timer fires. A process may end at any moment, so it notes what it has begun, and never relies on Close.
+//
+// The notes are hints of one node, and no part of the state. Losing them only delays a duty.
+package lives
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// Notes is what a process leaves to the next. It has no names of jobs, which an erasure would have to remove.
+type Notes struct {
+	// ShortRuns counts the runs of the planner in a row that have not reached their first regular round of retention.
+	ShortRuns int
+	// JobsScanned is how many jobs, in the order of their IDs, retention has checked in such runs.
+	JobsScanned int
+	Room        Room
+	Duties      [dutyCount]progress
+	Absent      map[uint32]int // see Notebook.StaysAbsent
+}
+
+// Room is the room that a disk has had in the long run.
+type Room struct {
+	Bytes   int64     // 0 if it is not known
+	FellAt  time.Time // since when the room has been smaller; zero if it is not
+	Largest int64     // since then
+}
+
+// A Notebook holds the notes of a node. The zero Notebook keeps them in memory.
+type Notebook struct {
+	path      string
+	displaced func() error
+
+	mu           sync.Mutex
+	notes        Notes
+	saved        []byte
+	absentBefore map[uint32]int // Notes.Absent of the previous process; nil until StaysAbsent replaces that
+}
+
+// The file is one block, which is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync.
+const (
+	fileSize     = 4096
+	checksumSize = 8
+)
+
+// Open reads the notes in a directory. They are empty if the file is missing or damaged. The Notebook writes nothing
+// while displaced returns an error.
+func Open(dir string, displaced func() error) *Notebook {
+	b := &Notebook{path: filepath.Join(dir, disk.NotesName), displaced: displaced}
+	content, _ := os.ReadFile(b.path)
+	if len(content) != fileSize {
+		return b
+	}
+	text := bytes.TrimSpace(content[checksumSize:])
+	if !bytes.Equal(content, frame(text)) || json.Unmarshal(text, &b.notes) != nil {
+		b.notes = Notes{}
+	}
+	b.saved = content
+	return b
+}
+
+func frame(text []byte) []byte {
+	return fmt.Appendf(nil, "%08x %-*s\n", crc32.ChecksumIEEE(text), fileSize-checksumSize-2, text)
+}
+
+// Edit lets fn read and change the notes, and saves them if they have changed.
+func (b *Notebook) Edit(fn func(*Notes)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	fn(&b.notes)
+	if b.path == "" {
+		return
+	}
+	text, err := json.Marshal(b.notes)
+	content := frame(text)
+	if err != nil || bytes.Equal(content, b.saved) || b.displaced() != nil {
+		return
+	}
+	file, err := os.OpenFile(b.path, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return // the next call tries again
+	}
+	defer file.Close()
+	if _, err := file.Write(content); err == nil && file.Truncate(fileSize) == nil {
+		b.saved = content
+	}
+}

@@ -1,0 +1,89 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
+)
+
+// The files say which duties are due, but a process may not live until a timer asks them. So each start asks once.
+
+// verifiedLasts is for how long a large state, which each start verifies in the background, holds up no start.
+const verifiedLasts = time.Hour
+
+// CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
+// processes of a single node have all ended too soon for that, it waits; see lives.Await.
+func (k *Keeper) CatchUp(ctx, starting context.Context) {
+	if k.isInMemory() {
+		return
+	}
+	var rest time.Duration
+	if !k.isVerified() {
+		rest = verifiedLasts
+	}
+	mustWait := k.notes.Begin(lives.Files, rest)
+	done := make(chan struct{})
+	k.tasks.Go(func() {
+		defer close(done)
+		if err := k.doDueDuties(ctx); err != nil { // the regular checks try again, and report it
+			k.cfg.Log.Debug("chronos: freeing disk space", "error", err)
+		}
+		if ctx.Err() == nil {
+			k.notes.Done(lives.Files)
+		}
+	})
+	if mustWait && !k.cfg.InCluster { // a member may lead already, and would hold up all others
+		lives.Await(starting, done)
+	}
+}
+
+func (k *Keeper) isVerified() bool {
+	_, known := k.dir.State.LiveBytes()
+	return known
+}
+
+// awaitVerified waits until the size of the state is known, and reports whether it is.
+func (k *Keeper) awaitVerified(ctx context.Context) bool {
+	for !k.isVerified() {
+		if k.node.Err() != nil || !sleep(ctx, measureWaitingEvery) {
+			return false
+		}
+	}
+	return true
+}
+
+func (k *Keeper) doDueDuties(ctx context.Context) (err error) {
+	select {
+	case <-k.purgeChecked: // a purge makes most of the rest needless
+	case <-ctx.Done():
+		return nil
+	}
+	if k.isDiskFull() {
+		return nil
+	}
+	k.measureNow()
+	if r := k.Reading(); r.Room > 0 && r.state.Bytes > r.state.Limit(r.LastingRoom) {
+		err = k.surveyAndShed(ctx)
+	}
+	err = errors.Join(err, k.rewriter.Alone(ctx, func() error { return k.rewriteIfDue(ctx) }))
+	signal(k.measure)
+	return errors.Join(err, k.node.SnapshotIfDue())
+}
+
+// rewriteIfDue is one check of reclaimSpace that waits for no second.
+func (k *Keeper) rewriteIfDue(ctx context.Context) error {
+	switch files := k.dir.Measure(); {
+	case files.Next() != space.Rest:
+		return k.relieveTightDisk(ctx)
+	case files.IsBloated() && k.cfg.MayBeCopied:
+		return k.shrinkInRounds(ctx)
+	case files.IsBloated():
+		return k.rewriter.Shrink(ctx)
+	case k.hasOldSnapshot():
+		return k.rewriter.Renew(ctx)
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package chronos
+
+import (
+	"context"
+
+	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/store"
+)
+
+func (s *Scheduler) notes() *lives.Notebook { return s.node.Notes() }
+
+// notePreviousLife completes the notes from the session of the previous process. Call it before this one replaces that.
+func (s *Scheduler) notePreviousLife() {
+	var previous *store.Session
+	_ = s.viewStore(func(r *store.Reader) (err error) { // joining reports a state that cannot be read
+		previous, err = r.Session(s.options.Node)
+		return err
+	})
+	s.notes().NotePresent(previous.GetHandlers())
+	if b := s.options.Backups; previous == nil && b != nil && b.Restore != nil {
+		s.notes().Edit(func(n *lives.Notes) { n.ShortRuns = 1 }) // without a volume, no process can tell the next
+	}
+}
+
+// staysAbsent reports whether so many processes have ended without a handler that this one need not wait for it. In a
+// cluster, another node may yet bring it.
+func (s *Scheduler) staysAbsent(handler string) bool {
+	return s.options.Cluster == nil && s.notes().StaysAbsent(handler)
+}
+
+// checkAfterShortRuns makes the checks of a Run's first minute at once, if the last Run has ended before them.
+func (s *Scheduler) checkAfterShortRuns(ctx context.Context, shortRuns int) {
+	if shortRuns == 0 {
+		return
+	}
+	if shortRuns%lives.LikeAMinute == 0 {
+		s.findingsLog.LookNow()
+	}
+	s.checkAllRetiring(ctx)
+}
+
+// shortRuns returns how many calls of Run in a row have not lasted a minute. That includes the current one, once it plans.
+func (s *Scheduler) shortRuns() (count int) {
+	s.notes().Edit(func(n *lives.Notes) { count = n.ShortRuns })
+	return count
+}
