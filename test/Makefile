@@ -64,6 +64,12 @@ faults-386: # kills and power cuts on 32 bits
 faults-arm: # a few of them in qemu-user, which is too slow for crowds
 	$(call build-child,arm) && $(FAULTS) -child "qemu-arm $$child" -run '^(TestKill|TestPowerCut)$$' -cycles 10 -cuts 5
 
+LIVES ?= 1000
+.PHONY: lives
+lives: # processes that live for 0.2 to 3 s, and close, exit or are killed, level off on a volume of 128 MiB; half an hour
+	unshare --mount --map-root-user sh -c 'volume=$$(mktemp -d) && trap "umount $$volume; rmdir $$volume" EXIT && mount -t tmpfs -o size=128m none $$volume && \
+		$(GO) test ./lives -tags campaign -count=1 -timeout 4h -v -seed $(SEED) -lives $(LIVES) -volume $$volume'
+
 COPIES ?= 30
 .PHONY: copies
 copies: # cp, tar, rsync and zip copy a running directory; needs strace

@@ -31,6 +31,7 @@ jobs:
           - backups
           - week
           - guest
+          - lives
           - year
           - field
           - oracle replay sim
