@@ -51,6 +51,9 @@ func (g *generation) unlockWriting() { g.writing.Unlock() }
 // pauseForFullDisk stops Badger's background work until there is free space. It waits for the work
 // that is running. Reads continue.
 func (s *Store) pauseForFullDisk(g *generation) error {
+	if s.guard != nil && s.filesGone.Load() == nil && g.isWriting() && s.guard.ReleaseReserve() {
+		defer s.guard.RetakeReserve()
+	}
 	g.pausingForFullDisk.Store(true) // writes fail meanwhile, instead of waiting for the lock
 	defer g.pausingForFullDisk.Store(false)
 	g.lockWriting()
@@ -58,6 +61,38 @@ func (s *Store) pauseForFullDisk(g *generation) error {
 	err := s.pauseLocked(g)
 	g.pausedForFullDisk.Store(g.isPaused())
 	return err
+}
+
+// isWriting reports whether a flush or a compaction may be under way.
+func (g *generation) isWriting() bool {
+	if !g.onDisk() || g.pausedForFullDisk.Load() {
+		return false
+	}
+	if !g.writing.TryLock() {
+		return true
+	}
+	defer g.writing.Unlock()
+	if g.isPaused() || g.closed {
+		return false
+	}
+	g.logSpace.mu.Lock()
+	defer g.logSpace.mu.Unlock()
+	return g.logSpace.previousMemtableUnflushed() || hasCompactions(g.db.Levels())
+}
+
+// startCompactors gives a Badger that was opened on a full disk its compactors.
+func (s *Store) startCompactors(g *generation) error {
+	if !g.lacksCompactors.Swap(false) {
+		return nil
+	}
+	g.lockWriting()
+	defer g.unlockWriting()
+	if err := s.pauseLocked(g); err != nil || g.closed {
+		return err
+	}
+	g.fix.SetCompactors(badgerOptions(g.dir, s.opts, s.log))
+	g.resumeLocked()
+	return nil
 }
 
 // pauseLocked stops Badger's flushes and compactions until the next write. The caller holds g.writing.
@@ -134,6 +169,9 @@ func (s *Store) watchDisk() {
 	if s.opts.NoCompaction { // no compactions to pause
 		return
 	}
+	if s.guard != nil && s.guard.Full() {
+		s.checkDisk() // after Open, the caller may retake the reserve
+	}
 	s.wg.Go(func() {
 		t := time.NewTimer(0)
 		defer t.Stop()
@@ -187,6 +225,9 @@ func (g *generation) mayWrite() bool {
 func (s *Store) adjustBackground(g *generation, full bool) error {
 	if full {
 		return s.pauseForFullDisk(g)
+	}
+	if err := s.startCompactors(g); err != nil {
+		return err
 	}
 	g.resumeAfterFullDisk()
 	if !s.isLive(g) { // being restored, replaced or closed, or it has failed

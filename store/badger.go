@@ -85,7 +85,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.TableSizeMultiplier = 2 // the state may be large here, and each table needs a file descriptor
 	}
 	b.NumCompactors = 2
-	if o.NoCompaction || o.Copied || (o.Temporary && !o.InMemory) {
+	if o.NoCompaction || o.Copied || o.defersCompactions() || (o.Temporary && !o.InMemory) {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}
@@ -111,6 +111,10 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.Logger = badgerLog{log}
 	return b
 }
+
+// defersCompactions reports whether Badger gets its compactors only when there is free space. One compaction of a large
+// state writes more than the reserve holds.
+func (o Options) defersCompactions() bool { return o.onFullDisk && o.untested == "" }
 
 // openBadger opens Badger. Damaged files can make it panic, also by a fault on a mapped page; that
 // is returned as ErrCorrupt.
@@ -161,6 +165,9 @@ func bytesNeededToOpen(dir string, o Options, unclean bool) int64 {
 	compactionMax := int64(80 << 20) // see GuardOptions.Floor
 	if o.largeCompactions {
 		compactionMax *= 3
+	}
+	if o.defersCompactions() {
+		compactionMax = 0
 	}
 	sizes := map[string]int64{}
 	entries, _ := os.ReadDir(dir) // Badger reports the error

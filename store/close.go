@@ -68,6 +68,9 @@ func (s *Store) closeGeneration(g *generation) error {
 			s.log.Warn("chronos: cannot mark this stop as clean; the next start takes longer", "path", s.layout.Path, "error", err)
 		}
 	}
+	if s.guard != nil && !s.opts.Temporary && s.filesGone.Load() == nil {
+		s.guard.RetakeReserve() // for the next start
+	}
 	if s.dirLock != nil {
 		s.dirLock.Unlock()
 	}

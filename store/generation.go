@@ -55,6 +55,8 @@ type generation struct {
 	readers     int
 	retired     bool
 	readersGone chan struct{} // closed once it is retired and has no readers
+
+	lacksCompactors atomic.Bool // see Options.defersCompactions
 }
 
 // openGeneration opens a generation: a directory with one copy of the state. Next to Badger's files it
@@ -77,6 +79,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 		return g, nil
 	}
 	g.logSpace = newLogSpace(dir, fix, o)
+	g.lacksCompactors.Store(o.defersCompactions())
 	g.realDir = realPath(dir)
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())

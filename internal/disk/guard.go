@@ -35,7 +35,7 @@ const (
 
 // GuardOptions sets the sizes of a Guard. The zero value suits most programs.
 type GuardOptions struct {
-	// Reserve is the size of a file that the guard deletes when the disk is full. 0 means 16 MiB or
+	// Reserve is the size of a file that the guard deletes when a write needs its space. 0 means 16 MiB or
 	// a 32nd of what the directory can have, whichever is less; negative means none.
 	Reserve int64
 	// Floor is how many bytes must be free for a write. 0 means 384 MiB on a volume of 8 GiB or
@@ -51,9 +51,11 @@ type GuardOptions struct {
 
 // Guard keeps a full disk from ending the process. Badger writes through memory maps, and a page
 // without a free block raises a signal that ends your program. So below the floor the guard refuses
-// writes, and the store stops Badger's background work. The guard also deletes the reserve, to make
-// space for what that work still writes. Once the floor and the reserve are free again, the guard
-// creates the reserve and accepts writes.
+// writes, and the store stops Badger's background work. Once there is space for the floor and the reserve
+// again, the guard accepts writes.
+//
+// A program that has filled the disk takes whatever becomes free. So the guard releases the reserve only for a write
+// that cannot wait, and then takes back what is left.
 type Guard struct {
 	dir           string
 	path          string
@@ -67,6 +69,7 @@ type Guard struct {
 	mu            sync.Mutex
 	reserved      int64 // the size of the reserve's file; 0 if there is none
 	reserveWanted int64
+	released      int64       // the size that RetakeReserve gives it
 	full          atomic.Bool // the free space fell below the floor, and has not returned to floor and reserve since
 
 	floor      floor
@@ -139,8 +142,7 @@ func sizeOr(asked, standard int64) int64 {
 }
 
 // Check returns an ErrFull if there is too little free space to write, or a shortage lasts. Call it before each write.
-// When the disk becomes full, it deletes the reserve, a file that only occupies space, so that
-// writes in progress can finish. Writes are allowed again when there is space for that file, too.
+// On a full disk, writes are allowed again when there is space for the whole reserve, too.
 func (g *Guard) Check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -156,17 +158,18 @@ func (g *Guard) Check() error {
 	free := int64(size)
 	floor := g.floorLocked(size, total)
 	needed := floor.bytes - floor.loan
+	toResume := needed + max(g.reserve-g.reserved, 0)
 	switch wasFull := g.full.Load(); {
 	case free < needed && !wasFull:
 		g.full.Store(true)
-		g.deleteReserve()
-	case wasFull && free >= needed+g.reserve:
+	case wasFull && free >= toResume:
 		g.full.Store(false)
+		g.released = 0
 	}
 	if g.full.Load() {
-		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", needed+g.reserve,
+		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", toResume,
 			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
-		return g.refusal(free, needed+g.reserve)
+		return g.refusal(free, toResume)
 	}
 	g.fullLog.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
 	g.ensureReserve(free - floor.bytes)
@@ -190,13 +193,14 @@ func (g *Guard) refusal(free, need int64) error {
 }
 
 // CheckLast returns an ErrFull if the need bytes that a store writes as it opens or closes do not fit on
-// the disk. Unlike Check it keeps no space free, and deletes the reserve file if necessary. If the
+// the disk. Unlike Check it keeps no space free, and releases the reserve if that helps. If the
 // free space is unknown, it allows the write.
 func (g *Guard) CheckLast(need int64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	size, _, err := g.readSpace(g.dir)
-	if err == nil && int64(size) < need && g.reserved > 0 {
+	mayLack := int64(size) < need || g.full.Load() // another program may still be writing
+	if err == nil && mayLack && g.reserved > 0 && int64(size)+g.reserved >= need {
 		g.deleteReserve()
 		size, _, err = g.readSpace(g.dir)
 	}

@@ -30,6 +30,39 @@ func (g *Guard) FitReserve(bytes int64) {
 // Grows reports whether the reserve follows FitReserve.
 func (g *Guard) Grows() bool { return g.grows }
 
+// ReleaseReserve frees the reserve for a write that cannot wait, and reports whether there was one.
+func (g *Guard) ReleaseReserve() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.reserved == 0 {
+		return false
+	}
+	g.deleteReserve()
+	return g.reserved == 0
+}
+
+// RetakeReserve occupies what is left of a released reserve on a full disk. Badger must be paused or closed.
+func (g *Guard) RetakeReserve() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.full.Load() || g.short.Load() {
+		return
+	}
+	// A file system needs some blocks for itself, and does not say how many.
+	for slack := int64(0); g.reserved == 0; slack = max(4*slack, 16<<10) {
+		free, _, err := g.readSpace(g.dir)
+		size := min(g.released, int64(free)) - slack
+		if err != nil || size <= 0 {
+			return
+		}
+		if createReserve(g.path, size) == nil {
+			g.reserved = size
+		} else {
+			_ = Remove(g.path)
+		}
+	}
+}
+
 // deleteReserve deletes the reserve.
 func (g *Guard) deleteReserve() {
 	if err := Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -37,6 +70,7 @@ func (g *Guard) deleteReserve() {
 			"advice", "enlarge the volume, or free space; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk")
 		return
 	}
+	g.released = max(g.released, g.reserved)
 	g.reserved = 0
 }
 

@@ -172,9 +172,11 @@ func (r *recovery) prepareLog() error {
 	if r.guard.Grows() && !r.guard.Full() {
 		reserve.resize(0) // until FitReserves
 	}
-	reserve.fill()
+	if !r.guard.Full() || !reserve.adopt() {
+		reserve.fill()
+	}
 	logs.reserve = reserve
-	logs.diskFull = r.guard.Full
+	logs.guard = r.guard
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -58,6 +59,31 @@ func (r *logReserve) complete() {
 		r.size = r.largest
 		r.allocatedTo = used + r.largest
 	}
+}
+
+// adopt takes the blocks that the last process has set aside as the reserve, and reports whether they suffice for a
+// start. On a full disk, further blocks would come out of the state's reserve.
+func (r *logReserve) adopt() bool {
+	const oneStart = 2<<20 + 64<<10 // the largest entry, and a few small ones
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	used, err := usedByBolt(r.file)
+	left := min(disk.Usage(r.file.Name())-used, r.largest)
+	if err != nil || left < oneStart || !store.Preallocate(r.file, used+left) {
+		return false
+	}
+	r.allocatedTo = used + left
+	if left <= leastLogReserve {
+		r.size = min(leastLogReserve, r.largest)
+	}
+	return true
+}
+
+// isAllocated reports whether the file system has set blocks aside.
+func (r *logReserve) isAllocated() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.allocatedTo > 0
 }
 
 // bytes returns the size of the reserve, which may be nil.

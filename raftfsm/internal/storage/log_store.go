@@ -63,8 +63,8 @@ type LogStore struct {
 	beforeSet   func()       // the same for settings
 	setTook     atomic.Int64 // how long the newest write of a setting took
 
-	reserve  *logReserve // nil: there is none
-	diskFull func() bool // set with reserve
+	reserve *logReserve  // nil: there is none
+	guard   *store.Guard // set with reserve
 
 	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
@@ -206,7 +206,7 @@ func (s *LogStore) appendOrAwaitSpace(logs []*raft.Log) error {
 // for a full disk, and counts the bytes toward the next snapshot.
 func (s *LogStore) noteGrowth(size int64) {
 	if s.reserve != nil {
-		if refillDue := s.reserve.countAppended(size); refillDue && !s.diskFull() {
+		if refillDue := s.reserve.countAppended(size); refillDue && !s.guard.Full() {
 			s.reserve.fill()
 		}
 	}
@@ -239,7 +239,11 @@ func (s *LogStore) append(logs []*raft.Log) error {
 func (s *LogStore) write(fn func() error) error {
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
-	return fn()
+	err := fn()
+	if store.DiskFull(err) && s.guard != nil && s.guard.ReleaseReserve() { // the log's own reserve has not sufficed
+		return fn()
+	}
+	return err
 }
 
 // DeleteRange deletes entries for Raft (raft.LogStore): the front of the log after a snapshot, or its end
@@ -445,6 +449,9 @@ func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 	// A disk counts as full while it has some space left, of which a small reserve takes what it lacks.
 	if int64(diskFree) > s.reserve.largest {
 		s.reserve.complete()
+	}
+	if !s.reserve.isAllocated() && int64(diskFree) < s.reserve.largest && s.guard.ReleaseReserve() {
+		diskFree, _ = s.guard.Space()
 	}
 	return s.reserve.bytesLeft(diskFree), s.reserve.bytes()
 }

@@ -230,6 +230,9 @@ func (r *recovery) release() error {
 	if r.earlierStarts != nil {
 		r.startsFile.restore(*r.earlierStarts)
 	}
+	if r.guard != nil {
+		r.guard.RetakeReserve()
+	}
 	if r.lock != nil {
 		r.lock.Unlock()
 	}

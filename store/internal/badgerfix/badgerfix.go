@@ -12,6 +12,8 @@
 //   - No call pauses Badger's background work, which ends the process on a full disk. [Control.Pause] uses a
 //     side effect of PrepareIncremental (TestQuiet in store). No warning is possible if that effect changes, so
 //     only the test notices.
+//   - Badger cannot open with its compactors paused. [Control.SetCompactors] adds them later
+//     (TestLargeStateOpensOnTheReserve in store).
 //   - A pool keeps eight buffers for new tables, however large they have grown. [Control.RemoveAllocPool] removes
 //     it (TestBuffersOfTablesAreFreed in store).
 //   - The size of a memtable also limits a transaction, so it cannot be small. [Control.Log] lets a small state have a
@@ -133,5 +135,16 @@ func (c *Control) StopSizeUpdates() {
 	closer, ok := fieldAs[interface{ SignalAndWait() }](c.private, "closers", "updateSize")
 	if c.require(ok, "simulated time is slow, for metrics") {
 		closer.SignalAndWait() // Close does it again, which is harmless
+	}
+}
+
+// SetCompactors takes the number of compactors from o, and the number of tables at which writes wait for them. Call it
+// during a Pause, whose end starts the compactors.
+func (c *Control) SetCompactors(o badger.Options) {
+	count := field(c.private, "opt", "NumCompactors")
+	stall := field(c.private, "opt", "NumLevelZeroTablesStall")
+	if c.require(count.CanInt() && stall.CanInt(), "tables are not compacted until the next start") {
+		count.SetInt(int64(o.NumCompactors))
+		stall.SetInt(int64(o.NumLevelZeroTablesStall))
 	}
 }
