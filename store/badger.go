@@ -178,7 +178,7 @@ func bytesNeededToOpen(dir string, o Options, unclean bool) int64 {
 	if unclean { // to a log, and from there to a table
 		flushed += 3 * max(disk.Usage(filepath.Join(dir, redo.FirstName)), disk.Usage(filepath.Join(dir, redo.SecondName)))
 	}
-	return smallFiles + flushed + min(flushed+sizes[".sst"], compactionMax)
+	return smallFiles + pauseRecord + flushed + min(flushed+sizes[".sst"], compactionMax)
 }
 
 // hasMemtableLog reports whether dir may have the log of a memtable, as it does after a crash.

@@ -19,6 +19,9 @@ import (
 // that exceeds memTableSize.
 const memAllocate = memTableSize + batchBytes + batchRecords*32
 
+// pauseRecord is what a start on a full disk allocates of that file, for the record of a pause.
+const pauseRecord = 1 << 16
+
 // logSpace allocates disk blocks for the logs that Badger writes through memory maps. Badger
 // creates them sparse, and on a full disk a write to a page without a block raises a signal that
 // ends the process.
@@ -56,7 +59,7 @@ func newLogSpace(dir string, fix *badgerfix.Control, o Options) *logSpace {
 	}
 	newest := m.path(m.nextLogNumber - 1) // the memtable log to which Badger writes
 	if o.onFullDisk && !m.sparse {
-		_ = disk.Allocate(newest, 1<<16) // for the record of a pause
+		_ = disk.Allocate(newest, pauseRecord)
 		m.unallocated = newest
 		m.isDeferred.Store(true)
 	} else if m.sparse || !o.mayShortenFiles() || !m.shorten(fix) {

@@ -56,6 +56,9 @@ func TestGuard(t *testing.T) {
 	}{
 		{1 << 30, false, 1 << 20},
 		{floor, false, 1 << 20},
+		{floor - 1, true, 1 << 20},
+		{0, true, 1 << 20},
+		{floor, false, 1 << 20},
 		{floor - 1, true, 0},
 		{floor, true, 0}, // the bytes of the reserve do not count as free space
 		{back - 1, true, 0},
@@ -65,16 +68,38 @@ func TestGuard(t *testing.T) {
 	}
 	for i, step := range steps {
 		d.free.Store(step.free)
+		needs := "needs 48 MiB"
+		if step.reserve == 0 {
+			g.ReleaseReserve()
+			needs = "needs 49 MiB"
+		}
 		err := g.Check()
 		if errors.Is(err, ErrFull) != step.full || (err != nil) != step.full || g.Full() != step.full || reserve() != step.reserve {
 			t.Errorf("step %d: %v, reserve %d", i, err, reserve())
 		}
-		if step.full && (!strings.Contains(err.Error(), strconv.Quote(dir)) || !strings.Contains(err.Error(), "needs 49 MiB")) {
+		if step.full && (!strings.Contains(err.Error(), strconv.Quote(dir)) || !strings.Contains(err.Error(), needs)) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
 	if again := guardOn(t, dir, d); again.reserved != 1<<20 {
 		t.Error("the reserve of an earlier run is not recognized")
+	}
+}
+
+func TestGuardRetakesWhatIsLeftOfItsReserve(t *testing.T) {
+	d := newVolume(1 << 30)
+	g := guardOn(t, t.TempDir(), d)
+	d.free.Store(0)
+	if g.Check() == nil || g.CheckLast(2<<20) == nil || g.reserved == 0 {
+		t.Fatal("the reserve is released in vain")
+	}
+	for _, c := range []struct{ free, want int64 }{{2 << 20, 1 << 20}, {1 << 19, 1 << 19}, {0, 0}} {
+		_ = g.CheckLast(1)
+		d.free.Store(c.free)
+		g.RetakeReserve()
+		if got := Usage(g.path); got != c.want {
+			t.Errorf("with %d bytes free, the reserve has %d", c.free, got)
+		}
 	}
 }
 
@@ -145,7 +170,7 @@ func TestFullDiskIsLoggedOnceWhenItBeginsAndEnds(t *testing.T) {
 		look(5 << 20)
 		look(3 << 20)
 		look(1 << 30)
-		said(fmt.Sprintf("free=%d needed=%d", 5<<20, leastFloor+1<<20), "duration=10s")
+		said(fmt.Sprintf("free=%d needed=%d", 5<<20, leastFloor), "duration=10s")
 		for range 60 { // ten minutes
 			look(1 << 20)
 			look(1 << 30)
@@ -183,7 +208,7 @@ func TestGrowingReserve(t *testing.T) {
 		{1 << 30, 2<<20 - 1, 2 << 20},
 		{1 << 30, 2<<20 - reserveStep, 2 << 20},
 		{1 << 30, 1 << 20, 1 << 20},
-		{0, 3 << 20, 0},
+		{0, 3 << 20, 1 << 20},
 		{1 << 30, 3 << 20, 3 << 20},
 		{1 << 30, 1 << 40, defaultReserve},
 	} {

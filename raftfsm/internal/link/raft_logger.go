@@ -72,7 +72,6 @@ func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ..
 // routineMessages are warnings of Raft about what happens in each rollout.
 var routineMessages = map[string]bool{
 	"found temporary snapshot":                   true, // one that is being written or removed
-	"failed to take snapshot":                    true, // Close interrupts it; the node reports other causes itself
 	"failed to get previous log":                 true, // a follower is behind
 	"appendEntries rejected, sending older logs": true, // and its leader finds out how far
 	"failed to get log":                          true, // so it gets a snapshot; the log itself reports damage
@@ -153,4 +152,26 @@ func aboutPeer(r slog.Record) (found bool) {
 		return !found
 	})
 	return found
+}
+
+// UntilClosing returns a logger for Raft that leaves out the failure of a snapshot once closing is closed. Close
+// interrupts snapshots, and Raft turns that cause into text.
+func UntilClosing(log hclog.Logger, closing <-chan struct{}) hclog.Logger {
+	return closingLogger{log, closing}
+}
+
+type closingLogger struct {
+	hclog.Logger
+	closing <-chan struct{}
+}
+
+func (l closingLogger) Error(msg string, args ...any) {
+	select {
+	case <-l.closing:
+		if msg == "failed to take snapshot" {
+			return
+		}
+	default:
+	}
+	l.Logger.Error(msg, args...)
 }

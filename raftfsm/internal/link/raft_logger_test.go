@@ -37,3 +37,17 @@ func TestEmptySnapshotLogsNoError(t *testing.T) {
 		}
 	})
 }
+
+func TestSnapshotThatCloseInterruptsLogsNoError(t *testing.T) {
+	closing := make(chan struct{})
+	logs := func(message string) bool {
+		var out strings.Builder
+		UntilClosing(RaftLogger(slog.New(slog.NewTextHandler(&out, nil))), closing).Error(message)
+		return out.Len() > 0
+	}
+	before := logs("failed to take snapshot")
+	close(closing)
+	if after, other := logs("failed to take snapshot"), logs("failed to commit logs"); !before || after || !other {
+		t.Errorf("logged before Close: %v; after it: %v; another error: %v", before, after, other)
+	}
+}

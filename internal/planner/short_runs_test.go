@@ -1,0 +1,51 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+func newHistoryWithNotes(t *testing.T) *history {
+	h := newHistory(t, raftfsm.Level5)
+	notes := &lives.Notebook{}
+	h.cfg.Notes = func() *lives.Notebook { return notes }
+	return h
+}
+
+func TestShortRunsTakeTurnsWithManyJobs(t *testing.T) {
+	h := newHistoryWithNotes(t)
+	h.add("a", 2*time.Hour, nil)
+	for i := range jobsPerScan - 1 {
+		h.add(fmt.Sprint("m", i), 0, nil)
+	}
+	h.add("z", 2*time.Hour, nil)
+	for range 4 {
+		ctx, endRun := context.WithCancel(t.Context())
+		h.scanFrom = ""
+		h.cfg.Propose = func(ctx context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
+			endRun()
+			return h.propose(ctx, cmds)
+		}
+		_ = h.continueScan(ctx)
+	}
+	if fmt.Sprint(h.pruned) != "[a z a z]" {
+		t.Error(h.pruned)
+	}
+}
+
+func TestRetentionOutlastsTheFourthRunThatCutsItShort(t *testing.T) {
+	h := newHistoryWithNotes(t)
+	h.add("a", 2*time.Hour, nil)
+	ended, end := context.WithCancel(t.Context())
+	end()
+	for run := 1; run <= 5; run++ {
+		if err := h.catchUp(ended); len(h.pruned) != run/4 {
+			t.Errorf("run %d: %v; %v", run, h.pruned, err)
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// liveFor runs the open scheduler for a time, and opens the next after a pause.
+func liveFor(r *rig.Node, life, pause time.Duration) {
+	r.Start()
+	time.Sleep(life)
+	r.StopFor(pause)
+}
+
+func TestShortLivesLevelOff(t *testing.T) {
+	t.Parallel()
+	const items = 8
+	smallDisks(t, func(string) int64 { return 4 * smallRoom })
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.NoSync = false }) // for the hourly snapshot
+	random := rand.New(rand.NewPCG(1, 1))
+	rig.OnDisk(t, chronos.Options{Retention: chronos.Retention{Age: time.Second}}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Parallel: 4})
+		for life := range testlong.Size(25, 1000) {
+			r.MustHandle(fetchPage)
+			r.Must(errorOf(r.TriggerAll(r.Ctx, "job", make([]chronos.TriggerRequest, items))))
+			liveFor(r, time.Duration(200+random.IntN(2800))*time.Millisecond, 30*time.Minute)
+			if records, bytes := r.CountRecords("job"), dataBytes(r.Opts.Dir); records > 2*items || bytes > smallRoom {
+				r.T.Fatalf("after life %d: %d records, %d bytes", life, records, bytes)
+			}
+		}
+	})
+}
+
+// A machine may start with a wrong clock, and a program may put its jobs after Run has begun.
+func TestRetentionWaitsAfterALongLife(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		liveFor(r, 61*time.Second, 2*time.Hour)
+		r.Start()
+		time.Sleep(59 * time.Second)
+		next := r.Crash()
+		next.Start()
+		if before, after := r.CountRecords("job"), next.CountRecords("job"); before != 1 || after != 0 {
+			r.T.Errorf("%d records after a long life, %d after a short one", before, after)
+		}
+	})
+}
+
+// The test's lives take no time, so each ends before the purge does.
+func TestShortLivesPurge(t *testing.T) {
+	t.Parallel()
+	const customer = "ada@example.com"
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{Group: customer, Payload: []byte(customer)})
+		mustErase(r.T, r.Ctx, r.Scheduler, customer, 1)
+		r.StopFor(23 * time.Hour)
+		for range 3 {
+			r.StopFor(time.Second)
+		}
+		r.Stop()
+		if files := filesWith(r.T, r.Opts.Dir, customer); len(files) > 0 {
+			r.T.Errorf("the address is in %v", files)
+		}
+	})
+}
+
+func TestStartTakesASnapshotThatIsDue(t *testing.T) {
+	t.Parallel()
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
+		c.SnapshotThreshold = 20
+		c.NoSync = true // such a node takes no hourly snapshot
+	})
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		for want := range 2 {
+			r.StopFor(0)
+			time.Sleep(time.Second)
+			if found, _ := filepath.Glob(filepath.Join(r.Opts.Dir, "snapshots", "*")); len(found) != want {
+				r.T.Errorf("snapshots: %v, want %d", found, want)
+			}
+			for range 20 {
+				r.MustTrigger("job", chronos.TriggerRequest{})
+			}
+		}
+	})
+}
+
+func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		define := func(id string) {
+			chronos.Define(r.Scheduler, chronos.Job{ID: id, Schedule: chronos.Every(24 * time.Hour)}, func(context.Context, chronos.Execution, struct{}) error {
+				return chronos.RetryAfter(time.Hour, nil)
+			})
+		}
+		stored := func() (ids string) {
+			for _, id := range []string{"retrying", "late", "paused", "sometimes"} {
+				if _, err := r.Get(r.Ctx, id); !errors.Is(err, chronos.ErrNotFound) {
+					ids += " " + id
+				}
+			}
+			return ids
+		}
+		define("retrying")
+		r.Start()
+		for _, id := range []string{"late", "paused", "sometimes"} {
+			define(id)
+		}
+		r.Must(r.Pause(r.Ctx, "paused", ""))
+		r.MustTrigger("retrying", chronos.TriggerRequest{})
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{ID: "failing", PauseOnFailure: true})
+		r.MustTrigger("failing", chronos.TriggerRequest{})
+		for life := range lives.LikeAMinute + 1 {
+			time.Sleep(time.Second)
+			if ids := stored(); ids != " retrying late paused sometimes" {
+				r.T.Fatalf("after %d lives:%s", life, ids)
+			}
+			r.StopFor(0)
+			define("stays")
+			r.Start()
+			if life == 10 {
+				define("sometimes")
+			}
+		}
+		if ids := stored(); ids != " paused sometimes" {
+			r.T.Errorf("in the end:%s", ids)
+		}
+		if !strings.Contains(log.String(), "chronos resume failing") {
+			r.T.Errorf("no finding is logged:\n%s", log.String())
+		}
+	})
+}
+
+func TestShortLivesWithoutAVolumeLevelOff(t *testing.T) {
+	atSite(t, func(s *site) {
+		for life := range lives.LikeAMinute + 5 {
+			i := s.start(func(o *chronos.Options) {
+				o.Retention.Age = time.Minute
+				o.Backups.Keep = 2
+			})
+			s.must(i.Handle("h", rig.Fail))
+			s.must(errorOf(i.Put(s.t.Context(), chronos.Job{ID: "job", Handler: "h"})))
+			s.must(errorOf(i.Trigger(s.t.Context(), "job", chronos.TriggerRequest{})))
+			ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+			s.must(i.Run(ctx))
+			cancel()
+			if n, err := i.CountExecutions(s.t.Context(), chronos.Query{Job: "job"}); n != 1 {
+				s.t.Fatalf("life %d has %d records; %v", life, n, err)
+			}
+			s.must(i.Close())
+			time.Sleep(10 * 24 * time.Hour)
+		}
+		if names := s.shelf.allNames(); len(names) > lives.LikeAMinute {
+			s.t.Errorf("%d files: %v", len(names), names)
+		}
+	})
+}
+
+func TestStartWaitsForABackupThatKillsKeepCuttingShort(t *testing.T) {
+	t.Parallel()
+	slowStore := func() *chronos.Backups { // a killed process of the test goes on, so each has its own
+		s := newShelf()
+		s.fail(shelfFaults{upload: 2 * time.Second})
+		return &chronos.Backups{Store: s}
+	}
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		var waits []time.Duration
+		for range 5 {
+			began := time.Now()
+			r.Opts.Backups = slowStore()
+			r = r.Crash()
+			waits = append(waits, time.Since(began).Truncate(2*time.Second))
+		}
+		if fmt.Sprint(waits) != "[0s 0s 0s 2s 0s]" {
+			r.T.Errorf("the starts take %v", waits)
+		}
+	})
+}
