@@ -76,6 +76,7 @@ var aimedBodies = map[string][]string{
 
 // aimedParams has, for each parameter of any route, the values that select other jobs.
 var aimedParams = map[string][]string{
+	"drop":      {"until"},
 	"own_state": {"true"},
 	"job":       nil, // it is combined with each of the others
 

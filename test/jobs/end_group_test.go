@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -107,16 +106,25 @@ func TestEndGroupWithoutSchedule(t *testing.T) {
 
 // The running attempt ends as soon as it is canceled, so only the pause keeps the line from moving.
 func TestEndGroupStartsNothingInBetween(t *testing.T) {
-	withCustomers(t, billing, rig.Busy(time.Hour), func(r customers) {
+	rig.SlowLog(t)
+	rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+		r := customers{n}
+		r.MustPut(billing)
+		r.MustHandle(rig.Busy(time.Hour))
+		r.Start()
 		items := make([]chronos.TriggerRequest, testlong.Size(1_500, 100_000))
 		for i := range items {
 			items[i].Group = "a"
 		}
-		r.Must(errOf(r.TriggerAll(r.Ctx, "job", items)))
-		synctest.Wait()
+		stored, err := r.TriggerAll(r.Ctx, "job", items)
+		r.Must(err)
+		time.Sleep(time.Second)
 		r.ForgetCalls()
 		r.Must(r.EndGroup(r.Ctx, "job", "a"))
 		r.wantEnded()
+		if stopped := r.MustExecution(stored[0].ID).Attempts[0].Ended; stopped.After(r.MustExecution(stored[1].ID).EndedAt) {
+			r.T.Error("the attempt has run until the whole line was canceled")
+		}
 	})
 }
 
@@ -244,7 +252,11 @@ func TestEndGroupBesideOlderMember(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "old"}, func(t *testing.T, c *rig.Cluster) {
 		s := c.Nodes["a"]
 		r := customers{&rig.Node{T: t, Ctx: t.Context(), Scheduler: s}}
-		r.Must(c.Nodes["old"].Handle("hangs", rig.Busy(time.Hour)))
+		r.Must(c.Nodes["old"].Handle("hangs", func(ctx context.Context, _ chronos.Execution) error {
+			<-ctx.Done()
+			time.Sleep(300 * time.Millisecond) // a slow network delays its last call
+			return errors.Join(ctx.Err(), errOf(s.Trigger(r.Ctx, "job", chronos.TriggerRequest{Group: "a"})))
+		}))
 		c.Run("old")
 		c.MustPut(chronos.Job{ID: "job", Handler: "hangs"})
 		r.schedule(eachMinute, "a")
@@ -257,6 +269,9 @@ func TestEndGroupBesideOlderMember(t *testing.T) {
 			if x := r.MustExecution(id); x.Status != chronos.StatusCanceled || x.Attempt != attempts {
 				t.Errorf("%s after %d attempts, want %d", x.Status, x.Attempt, attempts)
 			}
+		}
+		if left, err := s.CancelGroup(r.Ctx, "job", "a"); left > 0 || err != nil {
+			t.Errorf("%d items are left, %v", left, err)
 		}
 		if level := s.Status().Level; level > 8 {
 			t.Errorf("the level is %d", level)

@@ -180,3 +180,15 @@ func TestFindingRedrivesNoBillOfCustomerWhoHasLeft(t *testing.T) {
 		})
 	}
 }
+
+// A member of the previous release must compute the same state.
+func TestUntilLeavesNoLapseAtLevel8(t *testing.T) {
+	rig.PlayOlder(t, raftfsm.Level8, "n")
+	withSubscriber(t, "a", func(r subscriber) {
+		r.missBills()
+		r.endAt("00:00:59")
+		r.AdvanceTo("00:04:30")
+		r.set(eachMinute)
+		r.wantRedriven(failedBills, 1)
+	})
+}
