@@ -23,7 +23,7 @@ func KeptOptions() []string { return slices.Concat(keptByAll, keptByCron) }
 // it cannot keep one, it fails.
 func (b Builder) Keeping(old Builder, leave []string) (Builder, error) {
 	if b.Err() != nil || old.err != nil {
-		return b, nil
+		return b, nil //nolint:nilerr // b carries its own error, and an edit repairs a text that cannot be read
 	}
 	specs := slices.Clone(b.specs)
 	var kept []string
