@@ -14,6 +14,10 @@ import (
 // verifiedLasts is for how long a large state, which each start verifies in the background, holds up no start.
 const verifiedLasts = time.Hour
 
+// littleToReplay is how many bytes of changes a start leaves to the store's next flush. If processes keep
+// dying before that, each applies the log of all the earlier ones again.
+const littleToReplay = 128 << 10
+
 // CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
 // processes of a single node have all ended too soon for that, it waits; see lives.Await.
 func (k *Keeper) CatchUp(ctx, starting context.Context) {
@@ -64,9 +68,12 @@ func (k *Keeper) doDueDuties(ctx context.Context) (err error) {
 	if k.isDiskFull() {
 		return nil
 	}
+	if k.dir.State.PendingBytes() > littleToReplay {
+		err = k.dir.State.Flush()
+	}
 	k.measureNow()
 	if r := k.Reading(); r.Room > 0 && r.state.Bytes > r.state.Limit(r.LastingRoom) {
-		err = k.surveyAndShed(ctx)
+		err = errors.Join(err, k.surveyAndShed(ctx))
 	}
 	err = errors.Join(err, k.rewriter.Alone(ctx, func() error { return k.rewriteIfDue(ctx) }))
 	signal(k.measure)
