@@ -89,7 +89,7 @@ small-container: # a backlog in 128 MiB; needs the right to make a control group
 
 DAYS ?= 365
 .PHONY: year
-year: # a service with default options on a volume of 1 GiB, for DAYS days of virtual time; "go test" has a small one
+year: # a service with default options on a volume of 1 GiB, for DAYS (30 or more) virtual days; "go test" has a small one
 	unshare --mount --map-root-user sh -c 'volume=$$(mktemp -d) && trap "umount $$volume; rmdir $$volume" EXIT && mount -t tmpfs -o size=1g none $$volume && \
 		$(GO) test ./operation -count=1 -timeout 4h -v -run TestYear -year-volume $$volume -year-days $(DAYS)'
 

@@ -63,6 +63,7 @@ type Guard struct {
 	grows         bool
 	minFree       int64 // the highest floor; see GuardOptions.Floor
 	hasFixedFloor bool
+	isSimulated   bool // by GuardOptions.Free
 	log           *slog.Logger
 	readSpace     func(string) (uint64, uint64, error)
 
@@ -94,7 +95,8 @@ func NewGrowingGuard(dir string, opts GuardOptions) (*Guard, error) {
 
 func newGuard(dir string, opts GuardOptions, grows bool) (*Guard, error) {
 	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), readSpace: opts.Free, log: opts.Logger, grows: grows}
-	if g.readSpace == nil {
+	g.isSimulated = opts.Free != nil
+	if !g.isSimulated {
 		g.readSpace = freeSpace
 	}
 	if g.log == nil {
@@ -204,7 +206,7 @@ func (g *Guard) CheckLast(need int64) error {
 		g.deleteReserve()
 		size, _, err = g.readSpace(g.dir)
 	}
-	if err == nil && int64(size) < need {
+	if err == nil && int64(size) < need && !g.canAllocate(need) {
 		return g.refusal(int64(size), need)
 	}
 	if err := g.probe(1); err == nil || g.reserved == 0 || LacksDescriptors(err) {

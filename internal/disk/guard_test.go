@@ -103,6 +103,21 @@ func TestGuardRetakesWhatIsLeftOfItsReserve(t *testing.T) {
 	}
 }
 
+// On ext4, the free space stays 0 until the blocks that only root may use are free again.
+func TestReserveHelpsOnAVolumeThatRootHasFilled(t *testing.T) {
+	d := newVolume(1 << 30)
+	g := guardOn(t, t.TempDir(), d)
+	g.isSimulated = false
+	d.free.Store(0)
+	_ = g.Check()
+	if err := g.CheckLast(1 << 20); err != nil || exists(g.path) {
+		t.Errorf("no space is released; %v", err)
+	}
+	if g.RetakeReserve(); g.reserved != 1<<20 {
+		t.Errorf("%d bytes are retaken", g.reserved)
+	}
+}
+
 func TestGuardScales(t *testing.T) {
 	small := func(string) (uint64, uint64, error) { return 64 << 20, 128 << 20, nil }
 	g, err := NewGuard(t.TempDir(), GuardOptions{Free: small})

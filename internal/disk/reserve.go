@@ -45,22 +45,27 @@ func (g *Guard) ReleaseReserve() bool {
 func (g *Guard) RetakeReserve() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.full.Load() || g.short.Load() {
+	if !g.full.Load() || g.short.Load() || g.reserved > 0 || g.released == 0 {
 		return
 	}
-	// A file system needs some blocks for itself, and does not say how many.
-	for slack := int64(0); g.reserved == 0; slack = max(4*slack, 16<<10) {
-		free, _, err := g.readSpace(g.dir)
-		size := min(g.released, int64(free)) - slack
-		if err != nil || size <= 0 {
-			return
-		}
-		if createReserve(g.path, size) == nil {
-			g.reserved = size
-		} else {
-			_ = Remove(g.path)
-		}
+	size := g.released
+	if free, _, err := g.readSpace(g.dir); err == nil && g.isSimulated {
+		size = min(size, int64(free))
 	}
+	_ = createReserve(g.path, size) // after an error, the file has what was left
+	if info, err := os.Stat(g.path); err == nil {
+		g.reserved = info.Size()
+	}
+}
+
+// canAllocate reports whether so many bytes fit in the place of a released reserve. The free space does not tell if
+// root has filled the volume, because it leaves out the blocks that only root may use.
+func (g *Guard) canAllocate(bytes int64) bool {
+	if g.isSimulated || g.reserved > 0 || g.released == 0 {
+		return false
+	}
+	err := createReserve(g.path, bytes)
+	return errors.Join(err, Remove(g.path)) == nil
 }
 
 // deleteReserve deletes the reserve.
