@@ -299,7 +299,7 @@ func TestTaskMonthlyBill(t *testing.T) {
 			p.want(time.Minute, "bill", append(year, "ada 2001-01")...)
 			p.wantFindings("dropped") // January 2000
 		},
-		"a pause": func(p *service) {
+		"a pause of the job": func(p *service) {
 			p.subscribe("ada", 1)
 			p.pause("bill")
 			p.want(13*time.Hour, "bill")

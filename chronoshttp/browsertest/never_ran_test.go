@@ -111,6 +111,6 @@ func TestResumeNamesAHoliday(t *testing.T) {
 	b.has(".after-pause", "skipped 2 runs. Nothing is owed")
 	b.inspect("holiday", 700)
 	b.click(".after-pause a")
-	b.click(".head [aria-label^='Run now']")
+	b.click(".head [aria-label^='Run late']")
 	b.has("dialog", "Run 2 due times now?")
 }
