@@ -140,6 +140,7 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 		const days = "; until=2050-01-01; short=last; except=12-31"
 		const quarterly = "; every=3 months from 2000-01-01; business-day=2; holidays=01-01"
 		const refused = ""
+		const inAuckland = "CRON_TZ=Pacific/Auckland "
 		for _, c := range []struct{ old, text, drop, want string }{
 			{"0 12 31 * *" + days, "0 9 31 * *", "", "0 9 31 * *" + days},
 			{"0 12 31 * *" + days, "0 9 1 * * | 0 9 2 * *", "", "0 9 1 * *" + days + " | 0 9 2 * *" + days},
@@ -153,6 +154,7 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			{"0 12 1 * *; until=1999-01-01", "0 9 1 * *", "", "0 9 1 * *; until=1999-01-01"},
 			{"0 12 1 * *; until=2050-01-01 | 0 12 2 * *", "0 9 1 * *", "", refused},
 			{"0 12 1 * *; until=2050-01-01 | 0 12 2 * *", "0 9 1 * *; until=2050-01-01 | 0 9 2 * *", "", "0 9 1 * *; until=2050-01-01 | 0 9 2 * *"},
+			{"0 12 1 * *; until=2050-01-01 | 0 12 2 * *; until=2051-01-01", "0 9 1 * *; until=2050-01-01 | 0 9 2 * *", "", refused},
 			// The run of a bound's day stays on its side of the bound.
 			{"0 12 1 * *; until=2050-03-01T11:59:59Z", "0 9 1 * *", "", "0 9 1 * *; until=2050-02-28T23:59:59Z"},
 			{inBerlin + "0 12 1 * *; until=2050-03-01T10:59:59Z", "0 9 1 * *", "", inBerlin + "0 9 1 * *; until=2050-02-28T22:59:59Z"},
@@ -161,6 +163,12 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			{"0 12 1 * *; until=2050-03-01T12:00:00Z", "0 9 1 * *", "", "0 9 1 * *; until=2050-03-01T12:00:00Z"},
 			{"0 12 1 * *; from=2050-03-01T12:00:00Z", "0 9 1 * *", "", "0 9 1 * *; from=2050-03-01T00:00:00Z"},
 			{"0 12 1 * *; from=2000-02-01; until=2000-02-01T11:59:59Z", "0 9 1 2 *", "", "0 9 1 2 *; until=2000-01-31T23:59:59Z"},
+			{"0 9 1 * *; until=2050-03-01T09:00:00Z", "0 12 1 * *", "", "0 12 1 * *; until=2050-03-01T23:59:59Z"},
+			{"0 9 1 * *; from=2050-03-01T09:00:01Z", "0 12 1 * *", "", "0 12 1 * *; from=2050-03-02T00:00:00Z"},
+			{"0 12 1 * *; until=2050-03-01T11:59:59Z", inAuckland + "0 9 1 * *", "", inAuckland + "0 9 1 * *; until=2050-02-28T10:59:59Z"},
+			{"0 12 1 * *; until=2050-02-28T23:59:59Z", inAuckland + "0 9 1 * *", "", inAuckland + "0 9 1 * *; until=2050-02-28T10:59:59Z"},
+			{inAuckland + "0 20 1 * *; until=2050-03-01T11:00:00Z", "CRON_TZ=UTC 0 20 1 * *", "", "0 20 1 * *; until=2050-03-01T23:59:59Z"},
+			{"0 9,18 * * *; until=2050-03-01T15:30:00Z", "0 16 * * *", "", "0 16 * * *; until=2050-03-01T15:30:00Z"}, // no run is that of the day
 			{"0 12 1 * *", "0 9 1 * *; until=2050-03-01T11:59:59Z", "", "0 9 1 * *; until=2050-03-01T11:59:59Z"},
 		} {
 			_, err := r.s.Schedule(t.Context(), "digest", "ann", chronos.Cron(c.old), nil)

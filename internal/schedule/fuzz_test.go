@@ -3,6 +3,7 @@ package schedule
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -40,7 +41,34 @@ func FuzzParse(f *testing.F) {
 		if !slices.Equal(s.Specs(), specs) {
 			t.Fatalf("%q: Compile changed %+v to %+v", text, specs, s.Specs())
 		}
+		if end := EndOf(Format(specs)); end != s.End() {
+			t.Fatalf("%q: EndOf gives %d, and End %d", text, end, s.End())
+		}
 		checkNext(t, s, time.Time{}, c.searchSteps.count)
+	})
+}
+
+// An edit that names no end never gives an ended schedule a due time more than a few days later.
+func FuzzKeeping(f *testing.F) {
+	f.Add("0 12 1 * *; until=2050-03-01T11:59:59Z; short=last", "CRON_TZ=Pacific/Auckland 0 9 1 * *")
+	f.Add("@every 720h; from=2050-01-01; until=2050-03-01; except=SUN", "0 9 * * * | @after 1h")
+	f.Add("@daily; until=2050-01-01 | @hourly; until=2051-01-01", "@at 2052-01-01T00:00:00Z")
+	f.Fuzz(func(t *testing.T, oldText, text string) {
+		old, err := CronBuilder(oldText).OfJob("job").Compile()
+		if err != nil || !old.HasEnd() || strings.Contains(strings.ToLower(text), "until") {
+			return
+		}
+		edited, err := CronBuilder(text).Keeping(CronBuilder(oldText), nil)
+		if err != nil {
+			return
+		}
+		s, err := edited.AllowingEarlyEnd().OfJob("job").Compile()
+		if err != nil || s.Is(KindAfter) {
+			return
+		}
+		if due, ok := s.Next(time.Unix(0, max(old.End(), 0)).Add(4 * 24 * time.Hour)); ok {
+			t.Fatalf("%q after %q is due at %v", text, oldText, due)
+		}
 	})
 }
 

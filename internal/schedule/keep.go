@@ -69,7 +69,7 @@ func (o option) keep(old, edited []Spec) (string, error) {
 	was := o.valuesIn(old)
 	is := o.valuesIn(edited)
 	switch {
-	case len(was) > 1 && slices.Equal(is, []string{""}):
+	case len(was) > 1 && slices.Contains(is, "") && (len(is) == 1 || was[0] != ""):
 		return "", fmt.Errorf("cannot keep %s=, which differs between the group's expressions; repeat it, or drop it", o.name)
 	case len(was) != 1 || was[0] == "" || !slices.Contains(is, ""):
 		return "", nil
@@ -85,43 +85,52 @@ func (o option) keep(old, edited []Spec) (string, error) {
 	return was[0], nil
 }
 
-// withBoundsOfSameDays moves a kept bound to the beginning of its day, if the edit moves that day's run across it. A
-// subscription that ends just before its bill at 12:00 must not get one at 09:00, and one that begins at 12:00 must.
+// withBoundsOfSameDays moves a kept bound, if the edit moves a day's run across it. A subscription that ends just before its
+// bill at 12:00 must not get one at 09:00, and one that ends with its bill at 09:00 must get that at 12:00.
 func withBoundsOfSameDays(old []Spec, typed, edited Spec) Spec {
 	if typed.Until.IsZero() && !edited.Until.IsZero() {
-		if day, crosses := movesBefore(old, edited, edited.Until.Add(time.Nanosecond)); crosses {
-			edited.Until = day.Add(-time.Second)
+		if border, isMoved := movedBorder(old, edited, edited.Until.Add(time.Nanosecond)); isMoved {
+			edited.Until = border.Add(-time.Second)
 		}
 	}
 	if typed.From.IsZero() && !edited.From.IsZero() {
-		if day, crosses := movesBefore(old, edited, edited.From); crosses {
-			edited.From = day
+		if border, isMoved := movedBorder(old, edited, edited.From); isMoved {
+			edited.From = border
 		}
 	}
 	return edited
 }
 
-// movesBefore reports whether an edit moves the first due time of a day before a time of that day, and returns the day's
-// beginning.
-func movesBefore(old []Spec, edited Spec, at time.Time) (day time.Time, crosses bool) {
+// movedBorder reports whether an edit moves the only run of a day across a border, and then returns the beginning or the end
+// of that day, which keeps the run on its side. A new zone can move the run of the day before or after, too.
+func movedBorder(old []Spec, edited Spec, border time.Time) (_ time.Time, isMoved bool) {
+	oldZone, errOld := loadZone(old[0].Zone)
 	zone, err := loadZone(edited.Zone)
-	if err != nil {
-		return day, false
+	if errOld != nil || err != nil {
+		return border, false
 	}
-	date, err := parseDate("until", at.In(zone).Format(time.DateOnly))
-	if err != nil {
-		return day, false
+	ofBorder, err := parseDate("until", border.In(oldZone).Format(time.DateOnly))
+	for date := ofBorder - 1; date <= ofBorder+1 && err == nil; date++ {
+		was, wasDue := onlyRun(old, civil.DayStart(date, oldZone), civil.DayStart(date+1, oldZone))
+		if old[0].Kind == KindAt && !wasDue && date == ofBorder { // AllowingEarlyEnd has kept no time of day
+			was, wasDue = border, true
+		}
+		begin := civil.DayStart(date, zone)
+		end := civil.DayStart(date+1, zone)
+		switch is, isDue := onlyRun([]Spec{edited}, begin, end); {
+		case !wasDue || !isDue || was.Before(border) == is.Before(border):
+		case is.Before(border):
+			return time.Unix(begin, 0).UTC(), true
+		default:
+			return time.Unix(end, 0).UTC(), true
+		}
 	}
-	day = time.Unix(civil.DayStart(date, zone), 0).UTC()
-	was, wasDue := firstUnbounded(old, day)
-	is, isDue := firstUnbounded([]Spec{edited}, day)
-	endedEarly := old[0].Kind == KindAt && !wasDue // AllowingEarlyEnd has kept no time of day
-	wasLater := endedEarly || (wasDue && !was.Before(at) && was.Unix() < civil.DayStart(date+1, zone))
-	return day, wasLater && isDue && is.Before(at)
+	return border, false
 }
 
-// firstUnbounded returns the first due time from a time on that rules would have without From and Until.
-func firstUnbounded(specs []Spec, from time.Time) (time.Time, bool) {
+// onlyRun returns the due time that rules would have between two Unix times without From and Until. It reports false if they
+// have none there, or several.
+func onlyRun(specs []Spec, begin, end int64) (time.Time, bool) {
 	sched, err := NewBuilder(nil, specs...).With(func(s *Spec) {
 		s.From = time.Time{}
 		s.Until = time.Time{}
@@ -131,5 +140,7 @@ func firstUnbounded(specs []Spec, from time.Time) (time.Time, bool) {
 	if err != nil || sched.Is(KindAfter) {
 		return time.Time{}, false
 	}
-	return sched.Next(from.Add(-time.Nanosecond))
+	first, hasFirst := sched.Next(time.Unix(begin, -1))
+	second, hasSecond := sched.Next(first)
+	return first, hasFirst && first.Unix() < end && (!hasSecond || second.Unix() >= end)
 }
