@@ -104,6 +104,7 @@ func TestResumeNamesOnlyItsOwnPause(t *testing.T) {
 		b.pauseFor("book", 4)
 		b.says(exitDone, second+" --dry-run", "3 runs are selected")
 		b.says(exitDone, strings.Replace(second, "redrive", "dismiss", 1)+" --dry-run", "0 runs are selected", "3 runs are left out")
+		b.says(exitDone, strings.Replace(second, "redrive", "why", 1), "Nothing is owed", "!chronos redrive")
 		b.says(exitDone, second+" --wait", "3 runs succeeded")
 		b.says(exitDone, first+" --wait", "2 runs succeeded")
 	})

@@ -178,11 +178,11 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 	text := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt))
 	resume := advice(groupCommand("resume", e.job.ID, g.Group))
 	x := g.Failure
-	hasLeft, err := a.outlastsSchedule(ctx, x)
+	isUnwanted, err := a.isUnwanted(ctx, x)
 	switch {
 	case err != nil:
 		return err
-	case hasLeft:
+	case isUnwanted:
 		e.addBlocker("group-failed", resume, "%s, because a run has failed. Its schedule has ended, so go on without it.", text)
 		return nil
 	case g.PauseNote == store.EndingNote:

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -186,9 +185,10 @@ func (a *api) wantedRuns(ctx context.Context, query url.Values, limit int) ([]ru
 	return found, err
 }
 
-// outlastsSchedule reports whether a failed run's schedule is gone or has ended before it. No advice may redrive it then.
-func (a *api) outlastsSchedule(ctx context.Context, x *run) (bool, error) {
-	if x == nil || x.Origin != "schedule" || !slices.Contains(unsuccessful, x.Status) {
+// isUnwanted reports whether no bulk repair would take a run: its schedule is gone or has ended before it, or it was left
+// out on purpose. x may be nil.
+func (a *api) isUnwanted(ctx context.Context, x *run) (bool, error) {
+	if x == nil || (x.Origin != "schedule" && x.Origin != "backfill") || !x.Final || x.Status == "succeeded" {
 		return false, nil
 	}
 	due := x.Due.Format(time.RFC3339Nano)

@@ -189,10 +189,11 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		e.aboutPause()
 	}
 	e.aboutRun(x)
-	if hasLeft, err := a.outlastsSchedule(ctx, &x); err != nil {
+	if unwanted, err := a.isUnwanted(ctx, &x); err != nil {
 		return nil, err
-	} else if hasLeft {
-		e.findings[len(e.findings)-1].Do = noAdvice
+	} else if last := &e.findings[len(e.findings)-1]; unwanted && last.Do != noAdvice {
+		last.Text += " Nothing is owed for it."
+		last.Do = noAdvice
 	}
 	if err := e.aboutLineOfRun(ctx, a, x); err != nil {
 		return nil, err
