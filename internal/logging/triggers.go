@@ -96,6 +96,8 @@ func (l *Log) logGroupPauses(now time.Time, eff *raftfsm.Effects) {
 		case c.Paused && c.Self:
 			l.write(now, slog.LevelWarn, "chronos: group paused itself; it waits for Redrive or ResumeGroup", oneEvent, append(args, "reason", c.Note,
 				"advice", "fix the cause, then redrive the failed item, or resume the group to go on without it")...)
+		case c.Paused && c.Note == store.EndingNote: // the note is for those who find the pause later
+			l.write(now, slog.LevelInfo, "chronos: ending a group; pausing it meanwhile", oneEvent, args...)
 		case c.Paused:
 			l.write(now, slog.LevelInfo, "chronos: group paused", oneEvent, append(args, "note", c.Note)...)
 		default:

@@ -35,6 +35,18 @@ func TestHolidayIsNotOwedWhoeverAsks(t *testing.T) {
 	}
 }
 
+func TestLogDoesNotCallEndGroupUnfinished(t *testing.T) {
+	var log bytes.Buffer
+	rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		r.MustPut(billing)
+		shop{r, "ada"}.schedule(hourly, "")
+		r.Must(r.EndGroup(r.Ctx, "job", "ada"))
+	})
+	if text := log.String(); !strings.Contains(text, "ending a group") || strings.Contains(text, "not finished") {
+		t.Errorf("the log is:\n%s", text)
+	}
+}
+
 func TestBillBetweenHolidaysThatNobodyHasPlanned(t *testing.T) {
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.of("ada").schedule(hourly, "")
