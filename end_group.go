@@ -19,7 +19,8 @@ import (
 //
 // Nothing of the group starts meanwhile, because the call pauses it first. After an error or a crash, the group may
 // still be paused: call EndGroup again, which does the rest. The schedule goes last, so Schedules lists the group until
-// then. EndGroup refuses an empty name, and writes nothing for a group that has nothing to end.
+// then, and a finding reports it. EndGroup refuses an empty name,
+// and writes nothing for a group that has nothing to end.
 //
 // It does not wait for a running attempt. That attempt's context ends, and unless it succeeds, its execution ends as
 // canceled, without a retry. A handler may end its own group.

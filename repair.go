@@ -68,9 +68,9 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 // beyond [Schedule.Until].
 //
 // With Query.NeverRan, it runs due times that were skipped, missed or dropped, and counts each, also toward Query.Limit. It
-// leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun, or by a PauseGroup
-// without an actor (WithActor). It never runs anything of a schedule that Unschedule has removed. It takes only what
-// is recorded, which lags while no node is in Run, or while NodeStatus.Behind is not zero.
+// leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun or PauseGroup.
+// It never runs anything of a schedule that Unschedule has removed. It takes only what is recorded,
+// which lags while no node is in Run, or while NodeStatus.Behind is not zero.
 //
 // For failures, set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll
 // works in batches, while other calls and jobs go on. It refuses a Query without any filter.
@@ -95,8 +95,10 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	if q.NeverRan {
 		return s.makeUpAll(ctx, c, q, found)
 	}
+	unlessDismissed := !*c.Scope.Narrowing.Dismissed && s.node.Level() >= raftfsm.Level9 // EndGroup may overtake this call
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
-		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
+		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed}
+		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}
 	})
 	var watched ledger.Memo // saves reading a job again for each of its executions
 	for _, x := range found {

@@ -27,7 +27,7 @@ func pauseGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	// A pause without an actor counts as the program's own, so nothing would report or repair its due times.
+	// A pause without an actor counts as the program's own, so no finding would report it if it is forgotten.
 	ctx := chronos.WithActor(c.ctx, cmp.Or(c.actor, "anonymous"))
 	return c.sendJobAfter(c.sched().PauseGroup(ctx, c.id, body.Group, body.Note))
 }

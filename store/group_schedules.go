@@ -5,6 +5,10 @@ import (
 	"encoding/binary"
 	"strconv"
 	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // The schedules of groups exist from feature level 7 on. Each has a record in groupschedules/, its payload in
@@ -27,6 +31,11 @@ func SplitSeriesID(id string) (job, group string) {
 
 // IsGroupRun reports whether the schedule of a group has created an execution.
 func IsGroupRun(x *Execution) bool { return x.Origin == Origin_ORIGIN_SCHEDULE && x.Group != "" }
+
+// IsForDueTime reports whether an execution runs a due time of a schedule, on time or in a backfill.
+func IsForDueTime(x *Execution) bool {
+	return x.Origin == Origin_ORIGIN_SCHEDULE || x.Origin == Origin_ORIGIN_BACKFILL
+}
 
 // IsPlainRun reports whether an execution does the same work as each run of its job's own schedule. The record of a
 // success cannot tell, because it has lost its payload.
@@ -74,6 +83,24 @@ func PayloadKeyOf(exec string, x *Execution) string {
 // GroupSchedule reads groupschedules/{job}/{group}, even if the schedule is removed.
 func (r records) GroupSchedule(job, group string) (*GroupSchedule, error) {
 	return read[GroupSchedule](r.src, r.tempKey(prefixGroupSchedules, job, group))
+}
+
+// GroupScheduleWithEnd is GroupSchedule, but returns nil for a record that has neither an end nor a lapse. Nodes ask before
+// each run, so it does not decode those.
+func (r records) GroupScheduleWithEnd(job, group string) (*GroupSchedule, error) {
+	const timingField, lapsesField = 2, 30
+	value, err := r.src.value(r.tempKey(prefixGroupSchedules, job, group))
+	if err != nil || value == nil {
+		return nil, err
+	}
+	for fields := value[codec.EnvelopeSize:]; len(fields) > 0; {
+		number, _, size := protowire.ConsumeField(fields)
+		if size < 0 || number == lapsesField || (number == timingField && bytes.Contains(fields[:size], []byte("until="))) {
+			return r.GroupSchedule(job, group)
+		}
+		fields = fields[size:]
+	}
+	return nil, nil
 }
 
 // PutGroupSchedule writes groupschedules/{job}/{group}.

@@ -10,21 +10,23 @@ import (
 // ChronosActor is the actor of the changes that Chronos makes by itself.
 const ChronosActor = "chronos"
 
-// IsHoliday reports whether the pause of a group is a holiday. p may be nil. Below feature level 9, actorsCount is false,
-// and only the program's own pauses are holidays.
-func IsHoliday(p *GroupPause, actorsCount bool) bool {
-	isRequested := p != nil && (p.Requested || p.Actor != ChronosActor) // only the actor tells for a pause of an older release
-	return IsByProgram(p) || (isRequested && actorsCount)
+// IsHoliday reports whether the pause of a group is a holiday. p may be nil. Below feature level 9, only the program's own
+// pauses are. The pause of an unfinished EndGroup is none, because the customer may be back before somebody ends it.
+func IsHoliday(p *GroupPause, atLevel9 bool) bool {
+	if !atLevel9 {
+		return IsByProgram(p)
+	}
+	return p != nil && !IsEnding(p) && (p.Requested || p.Actor != ChronosActor) // only the actor tells for a pause of an older release
 }
 
 // Holidays returns at least the holidays in which a group's schedule has due times to plan, oldest first. g and the
-// group's present pause may be nil. actorsCount is as for IsHoliday.
-func Holidays(g *GroupSchedule, present *GroupPause, actorsCount bool) []*Holiday {
+// group's present pause may be nil. atLevel9 is as for IsHoliday.
+func Holidays(g *GroupSchedule, present *GroupPause, atLevel9 bool) []*Holiday {
 	all := slices.Clone(g.GetEarlierHolidays())
 	if g.GetExcusedThrough() != 0 {
 		all = append(all, &Holiday{From: g.ExcusedFrom, Through: g.ExcusedThrough})
 	}
-	if IsHoliday(present, actorsCount) {
+	if IsHoliday(present, atLevel9) {
 		all = append(all, &Holiday{From: present.At, Through: math.MaxInt64 - 1}) // leaves room for the moment after it
 	}
 	return all

@@ -62,6 +62,14 @@ func HasLapsed(g *GroupSchedule, due int64) bool {
 	return slices.ContainsFunc(g.GetLapses(), func(l *Lapse) bool { return l.After < due && due <= l.Through })
 }
 
+// NewestLapse returns what the last end of a group's schedule has cut off, nil if there is nothing. g may be nil.
+func NewestLapse(g *GroupSchedule) *Lapse {
+	if n := len(g.GetLapses()); n > 0 {
+		return g.Lapses[n-1]
+	}
+	return nil
+}
+
 // IsBackfilled reports whether one of a job's backfills covers its due times from first to last.
 func IsBackfilled(backfills []*BackfillCount, first, last int64) bool {
 	return slices.ContainsFunc(backfills, func(b *BackfillCount) bool { return !b.Closed && b.First <= first && last <= b.Last })

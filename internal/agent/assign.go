@@ -111,7 +111,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		}
 		out.Webhook = webhooks[def.Webhook]
 	}
-	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == "" {
+	if store.IsForDueTime(x) && x.Group == "" {
 		a.noteEnd(out, until.OfJob(def), as.Record.Version)
 	}
 	a.arrangePayload(out, as)

@@ -27,6 +27,7 @@ func (a *Agent) noteEnd(at *dispatch.Attempt, end until.End, version uint64) {
 // cancelBeyondEnd ends the execution of an attempt that has not started.
 func (a *Agent) cancelBeyondEnd(at *dispatch.Attempt) {
 	job, exec, _ := store.SplitID(at.ID)
+	a.log.Info("chronos: schedule has ended before this due time; canceling the execution", "job", job, "execution", at.ID)
 	a.results.noteJob(job, at.Tag)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: &raftfsm.Finish{
 		Job: job, Execution: exec, Token: at.Token, Status: store.Status_STATUS_CANCELED, Ended: a.cfg.Now().UnixNano(),

@@ -74,7 +74,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 func (s payloadSource) load() (payload []byte, err error) {
 	err = s.agent.node.Store().View(func(r *store.Reader) (err error) {
 		if s.isGroupRun {
-			g, err := r.GroupSchedule(s.attempt.Job, s.attempt.Group)
+			g, err := r.GroupScheduleWithEnd(s.attempt.Job, s.attempt.Group)
 			if err != nil {
 				return err
 			}

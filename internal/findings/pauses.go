@@ -116,7 +116,7 @@ func (l *look) checkGroupPauses(j *job) {
 		f.Text = sentence("%s of job %s have been paused, the last %s", atLeast(l.isCut, plural(len(counted), "group")), j.id, all.how)
 		f.Repair = "chronos resume " + j.id + " --groups-before " + timeOf(newest).Format(time.RFC3339Nano)
 	}
-	if j.state.GroupSchedules > 0 && j.def.Misfire == store.Misfire_MISFIRE_ALL { // a resume would bill the rest of a holiday
+	if j.state.GroupSchedules > 0 { // a resume would bill the rest of a holiday
 		f.Repair = "unless a customer is on holiday: " + f.Repair
 	}
 	l.add(f)

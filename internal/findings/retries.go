@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -40,7 +41,7 @@ func (l *look) checkRetries(x *execution) {
 		}
 	}
 	keepsFailing := x.setbacks() >= stubbornFailures || (isLonely && x.setbacks() >= lonelyFailures)
-	if keepsFailing && l.hasLasted(since, keepsFailingAfter) {
+	if keepsFailing && l.hasLasted(since, keepsFailingAfter) && !l.endsAtItsTurn(x) {
 		f := &Finding{
 			Code: AttemptsFailing, Severity: Warning, Subject: x.subject(), Since: timeOf(since), heldKey: x.Slot,
 			Text:   sentence("an execution of %s has failed %d times in %s, and is still retried", x.owner(), x.setbacks(), span(l.age(since))),
@@ -49,6 +50,16 @@ func (l *look) checkRetries(x *execution) {
 		f.setFailure(x)
 		l.add(f)
 	}
+}
+
+// endsAtItsTurn reports whether Until cancels an execution in place of its next attempt.
+func (l *look) endsAtItsTurn(x *execution) bool {
+	if !store.IsForDueTime(x.Execution) || x.RedrivenUnder != 0 {
+		return false
+	}
+	end, err := until.Read(l.r, x.job.id, x.Group)
+	l.noteRead(err)
+	return end.Excludes(x.Due)
 }
 
 // checkOutage reports a job of which all or most attempts fail, while retries hide that.

@@ -43,7 +43,7 @@ func (o *Obligations) HasEnded(r *store.Reader, job, exec string, x *store.Execu
 	case store.IsGroupRun(x):
 		g, err := r.GroupSchedule(job, x.Group)
 		return hasEndedInGroup(g, exec, x), err
-	case x.Origin == store.Origin_ORIGIN_SCHEDULE:
+	case store.IsForDueTime(x):
 		err := o.readJob(r, job)
 		return o.end.Excludes(x.Due), err
 	}

@@ -120,9 +120,9 @@ func (s GroupSeries) splitAtExcuses(due *DueTimes, stored StoredJob, rest *raftf
 	if rest == nil {
 		return nil
 	}
-	const actorsCount = true // the level may rise before the command applies; below it, the state machine joins the parts again
+	const atLevel9 = true // the level may rise before the command applies; below it, the state machine joins the parts again
 	var borders []int64
-	for _, h := range store.Holidays(s.Record, s.pause, actorsCount) {
+	for _, h := range store.Holidays(s.Record, s.pause, atLevel9) {
 		borders = append(borders, h.From, h.Through+1)
 	}
 	for _, border := range borders {
@@ -208,8 +208,21 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	}
 	edit.NextDue = due.Next
 	edit.LeftOut = due.LeftOut
+	edit.TakesEndBack = s.takesEndBack(schedules, t, now)
 	edit.Passed = append(edit.Passed, s.splitAtExcuses(times, old, due.Missed, now)...)
 	return edit, err
+}
+
+// takesEndBack reports whether a timing leaves no gap after the due times that Until has last cut off: but for its own
+// end, it was last due when the group was. So a mistyped year forgives no debts, and a customer who returns later, or with
+// another plan, owes nothing from before.
+func (s GroupSeries) takesEndBack(schedules *schedule.Cache, t *store.Timing, now time.Time) bool {
+	lapse := store.NewestLapse(s.Record)
+	if lapse == nil || lapse.Through != s.Record.State.LastDue || t.FixedDelay > 0 {
+		return false
+	}
+	sched, err := schedules.Get(t.Schedule, s.ID())
+	return err == nil && sched.WouldBeLastDue(time.Unix(0, lapse.Through), now)
 }
 
 // moveDuringPause moves a series from where its pause has stopped it, as that of a job moves. So a local time that was

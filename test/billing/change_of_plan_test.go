@@ -191,6 +191,21 @@ func TestUnscheduleLetsAPlanCountAnew(t *testing.T) {
 	})
 }
 
+// The failed bill keeps the removed schedule, and with it the record of the start that never ran.
+func TestPlanStartsAfterUnscheduleDespiteAFailedBill(t *testing.T) {
+	inShop(t, billing, rig.Fail, func(s shop) {
+		s = s.of("ada")
+		s.payFirstBill(hourly)
+		plan := dailyFromNow()
+		s.schedule(plan, "")
+		s.Must(s.Unschedule(s.Ctx, "job", "ada"))
+		s.schedule(plan, "")
+		s.wantRuns("01:30")
+		s.wantRedriven(chronos.Query{Job: "job", Stage: chronos.StageFailed}, 1)
+		s.wantRuns("01:30")
+	})
+}
+
 func TestShorterDelayNeverPostponesARun(t *testing.T) {
 	shorter := chronos.After(14 * time.Minute)
 	for name, c := range map[string]struct {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -206,7 +207,7 @@ func TestEndGroupIsRepeatedAfterCrash(t *testing.T) {
 			r.AdvanceTo("00:15:00")
 			for g := range r.Schedules(r.Ctx, "job", "") { // as a program does that compares them with its table
 				found, _ := r.Findings(r.Ctx)
-				if !slices.ContainsFunc(found, func(f chronos.Finding) bool { return f.Repair == "chronos end-group job --group a" }) {
+				if !slices.ContainsFunc(found, func(f chronos.Finding) bool { return strings.HasPrefix(f.Repair, "chronos end-group job --group a;") }) {
 					r.T.Errorf("after %d entries, the findings are %+v", entries, found)
 				}
 				r.Must(r.EndGroup(r.Ctx, "job", g.Group))
@@ -214,6 +215,52 @@ func TestEndGroupIsRepeatedAfterCrash(t *testing.T) {
 			r.wantEnded()
 		})
 	}
+}
+
+// interruptEndGroup ends the call after its pause.
+func (r customers) interruptEndGroup() {
+	ctx, cancel := context.WithTimeout(r.Ctx, logDelay/2)
+	defer cancel()
+	rig.WantError(r.T, r.EndGroup(ctx, "job", "a"), chronos.ErrUncertain)
+	time.Sleep(time.Second)
+}
+
+func TestInterruptedEndGroupIsReportedAfterAnyPause(t *testing.T) {
+	rig.SlowLog(t)
+	for _, actor := range []string{"", "account page"} {
+		rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+			r := customers{n}
+			r.MustPut(billing)
+			r.MustHandle(rig.Succeed)
+			r.Start()
+			r.schedule(chronos.Cron("@daily"), "a")
+			r.Must(r.PauseGroup(chronos.WithActor(r.Ctx, actor), "job", "a", "holiday"))
+			r.interruptEndGroup()
+			r.AdvanceTo("00:10:00")
+			const repair = "chronos end-group job --group a; or, if the customer is back: chronos resume job --group a"
+			if found, err := r.Findings(r.Ctx); len(found) != 1 || found[0].Repair != repair {
+				r.T.Errorf("after a pause by %q: %+v, %v", actor, found, err)
+			}
+		})
+	}
+}
+
+func TestCustomerReturnsAfterInterruptedEndGroup(t *testing.T) {
+	rig.SlowLog(t)
+	rig.OnDisk(t, chronos.Options{}, func(n *rig.Node) {
+		r := customers{n}
+		r.MustPut(billing)
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		r.schedule(eachMinute, "a")
+		r.Must(r.PauseGroup(r.Ctx, "job", "a", "holiday"))
+		r.AdvanceTo("00:01:30")
+		r.interruptEndGroup()
+		r.schedule(chronos.Cron("0 */1 * * * *"), "a")
+		r.AdvanceTo("00:03:30")
+		r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		subscriber{r, "a"}.wantRedriven(owedBills, 2) // and not the bill of the holiday
+	})
 }
 
 const logDelay = time.Millisecond // of rig.SlowLog

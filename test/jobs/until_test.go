@@ -1,11 +1,15 @@
 package jobs
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -160,6 +164,130 @@ func TestCustomerReturnsAfterUntil(t *testing.T) {
 		r.WantStarts("00:06:30 00:06:40 00:06:40 00:06:50 00:10:00 00:10:10")
 		r.wantRedriven(failedBills, 1)
 	})
+}
+
+// Each return comes before the next due time of the old plan.
+func TestOnlyAScheduleWithoutAGapTakesAnEndBack(t *testing.T) {
+	started := chronos.Every(time.Minute).StartingAt(rig.At("00:01:00"))
+	for name, c := range map[string]struct {
+		edits []chronos.Schedule
+		owed  int
+	}{
+		"the same plan":      {[]chronos.Schedule{started}, 3},
+		"the right end":      {[]chronos.Schedule{started.Until(rig.At("00:02:30"))}, 2},
+		"a second wrong end": {[]chronos.Schedule{started.Until(rig.At("00:00:10")), started}, 3},
+		"another time":       {[]chronos.Schedule{chronos.Cron("50 * * * * *")}, 0},
+		"a later start":      {[]chronos.Schedule{started.StartingAt(rig.At("00:04:00"))}, 0},
+		"a delay":            {[]chronos.Schedule{chronos.After(time.Minute)}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSubscriber(t, "a", func(r subscriber) {
+				r.missBills()
+				r.set(started.Until(rig.At("00:00:59"))) // before its start, so the stored text has lost the interval
+				for _, edit := range c.edits {
+					r.set(edit)
+				}
+				r.wantRedriven(failedBills, min(c.owed, 1))
+				r.wantRedriven(owedBills, max(c.owed-1, 0))
+			})
+		})
+	}
+}
+
+func TestEditsOfAnEndedScheduleKeepEarlierEnds(t *testing.T) {
+	withSubscriber(t, "a", func(r subscriber) {
+		r.missBills()
+		r.endAt("00:00:59")
+		r.AdvanceTo("00:04:30")
+		r.set(eachMinute)
+		r.AdvanceTo("00:05:30")
+		for second := range 20 {
+			r.set(chronos.Cron(fmt.Sprint(second+1, " * * * * *")).Until(rig.At("00:04:59")))
+		}
+		r.ForgetCalls()
+		r.wantNothingToRepair()
+	})
+}
+
+func TestUntilEndsBackfills(t *testing.T) {
+	withSubscriber(t, "", func(r subscriber) {
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.AdvanceTo("00:03:05")
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.Must(errOf(r.Backfill(r.Ctx, "job", chronos.BackfillRequest{From: rig.At("00:01:00"), To: rig.At("00:03:00")})))
+		r.AdvanceTo("00:03:20") // the first has failed, the second waits for its retry, and the third for its turn
+		r.endAt("00:00:59")
+		r.wantNothingToRepair()
+		failed := slices.IndexFunc(r.Ledger("job"), func(x chronos.Execution) bool { return x.Status == chronos.StatusFailed })
+		r.Must(errOf(r.Redrive(r.Ctx, r.Ledger("job")[failed].ID)))
+		r.AdvanceTo("00:06:00")
+		r.WantStarts("00:05:20 00:05:30")
+	})
+}
+
+func TestNoFindingAboutRetriesBeyondUntil(t *testing.T) {
+	withSubscribers(t, func(r subscriber) {
+		daily := chronos.Cron("1 0 * * *")
+		job := chronos.Job{Retry: chronos.Retry{MaxAttempts: 1000}}
+		set := func(s chronos.Schedule) {
+			if r.group == "" {
+				job.Schedule = s
+			} else {
+				r.set(s)
+			}
+			r.MustPut(job)
+		}
+		set(daily)
+		r.AdvanceTo("00:20:05")
+		if found, err := r.Findings(r.Ctx); len(found) == 0 || err != nil {
+			r.T.Fatalf("before the end: %+v, %v", found, err)
+		}
+		set(daily.Until(rig.At("00:00:59")))
+		if found, err := r.Findings(r.Ctx); len(found) > 0 || err != nil {
+			r.T.Errorf("after the end: %+v, %v", found, err)
+		}
+	})
+}
+
+// afterSelection returns a context with which a bulk call runs fn after it has read its executions.
+func afterSelection(ctx context.Context, fn func()) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) {
+		s.Jobs = func(string) (bool, error) {
+			fn()
+			return true, nil
+		}
+	})
+}
+
+// A bulk repair selects first, and commits in batches. The customer leaves in between.
+func TestRepairUnderWaySparesWhoLeaves(t *testing.T) {
+	leaveByUntil := func(r subscriber) { r.endAt("00:00:59") }
+	leaveByEndGroup := func(r subscriber) { r.Must(r.EndGroup(r.Ctx, "job", "a")) }
+	for name, c := range map[string]struct {
+		repair chronos.Query
+		leave  func(subscriber)
+		item   *chronos.TriggerRequest
+	}{
+		"failures and Until":     {failedBills, leaveByUntil, nil},
+		"owed work and Until":    {owedBills, leaveByUntil, nil},
+		"failures and EndGroup":  {failedBills, leaveByEndGroup, &chronos.TriggerRequest{Group: "a"}},
+		"owed work and EndGroup": {owedBills, leaveByEndGroup, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSubscriber(t, "a", func(r subscriber) {
+				if c.item != nil {
+					r.MustTrigger("job", *c.item)
+				}
+				r.AdvanceTo("00:01:30")
+				r.Must(r.Pause(r.Ctx, "job", ""))
+				r.AdvanceTo("00:02:30") // a range of several due times would be read again
+				r.Must(r.Resume(r.Ctx, "job"))
+				r.ForgetCalls()
+				r.Must(errOf(r.RedriveAll(afterSelection(r.Ctx, func() { c.leave(r) }), c.repair)))
+				r.wantNothingToRepair()
+			})
+		})
+	}
 }
 
 func TestFindingRedrivesNoBillOfCustomerWhoHasLeft(t *testing.T) {

@@ -2049,6 +2049,7 @@ type ScheduleGroup struct {
 	FirstSkipped   int64    `protobuf:"varint,11,opt,name=first_skipped,json=firstSkipped,proto3" json:"first_skipped,omitempty"`    // that of the GroupSchedule, in the new zone
 	KeepPayload    bool     `protobuf:"varint,12,opt,name=keep_payload,json=keepPayload,proto3" json:"keep_payload,omitempty"`       // an existing schedule keeps the payload that it has. From feature level 8 on
 	LeftOut        *LeftOut `protobuf:"bytes,20,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	TakesEndBack   bool     `protobuf:"varint,21,opt,name=takes_end_back,json=takesEndBack,proto3" json:"takes_end_back,omitempty"` // the timing goes on where the newest lapse has ended the schedule. From feature level 9 on
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2172,6 +2173,13 @@ func (x *ScheduleGroup) GetLeftOut() *LeftOut {
 		return x.LeftOut
 	}
 	return nil
+}
+
+func (x *ScheduleGroup) GetTakesEndBack() bool {
+	if x != nil {
+		return x.TakesEndBack
+	}
+	return false
 }
 
 // UnscheduleGroup removes the schedule of a group. From feature level 7 on.
@@ -5070,14 +5078,15 @@ func (x *ReportProgress) GetLog() *store.AttemptLog {
 
 // Redrive runs an execution again that ended without success.
 type Redrive struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
-	StartOver     bool                   `protobuf:"varint,3,opt,name=start_over,json=startOver,proto3" json:"start_over,omitempty"`        // remove its checkpoint; from feature level 4 on
-	Queue         bool                   `protobuf:"varint,20,opt,name=queue,proto3" json:"queue,omitempty"`                                // if its job is busy, it waits for its turn; from feature level 5 on
-	FailedSteps   bool                   `protobuf:"varint,21,opt,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"` // repeat all steps that have failed; from feature level 9 on
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Job             string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution       string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	StartOver       bool                   `protobuf:"varint,3,opt,name=start_over,json=startOver,proto3" json:"start_over,omitempty"`                    // remove its checkpoint; from feature level 4 on
+	Queue           bool                   `protobuf:"varint,20,opt,name=queue,proto3" json:"queue,omitempty"`                                            // if its job is busy, it waits for its turn; from feature level 5 on
+	FailedSteps     bool                   `protobuf:"varint,21,opt,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"`             // repeat all steps that have failed; from feature level 9 on
+	UnlessDismissed bool                   `protobuf:"varint,22,opt,name=unless_dismissed,json=unlessDismissed,proto3" json:"unless_dismissed,omitempty"` // refuse it if it was dismissed since the proposer has read it; from feature level 9 on
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Redrive) Reset() {
@@ -5141,6 +5150,13 @@ func (x *Redrive) GetQueue() bool {
 func (x *Redrive) GetFailedSteps() bool {
 	if x != nil {
 		return x.FailedSteps
+	}
+	return false
+}
+
+func (x *Redrive) GetUnlessDismissed() bool {
+	if x != nil {
+		return x.UnlessDismissed
 	}
 	return false
 }
@@ -6151,7 +6167,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xde\x03\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\x84\x04\n" +
 	"\rScheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
@@ -6166,7 +6182,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x03R\rpausedThrough\x12#\n" +
 	"\rfirst_skipped\x18\v \x01(\x03R\ffirstSkipped\x12!\n" +
 	"\fkeep_payload\x18\f \x01(\bR\vkeepPayload\x126\n" +
-	"\bleft_out\x18\x14 \x01(\v2\x1b.chronos.raftfsm.v1.LeftOutR\aleftOut\"\x88\x01\n" +
+	"\bleft_out\x18\x14 \x01(\v2\x1b.chronos.raftfsm.v1.LeftOutR\aleftOut\x12$\n" +
+	"\x0etakes_end_back\x18\x15 \x01(\bR\ftakesEndBack\"\x88\x01\n" +
 	"\x0fUnscheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
@@ -6390,14 +6407,15 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x126\n" +
 	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12.\n" +
-	"\x03log\x18\x05 \x01(\v2\x1c.chronos.store.v1.AttemptLogR\x03log\"\x91\x01\n" +
+	"\x03log\x18\x05 \x01(\v2\x1c.chronos.store.v1.AttemptLogR\x03log\"\xbc\x01\n" +
 	"\aRedrive\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
 	"\n" +
 	"start_over\x18\x03 \x01(\bR\tstartOver\x12\x14\n" +
 	"\x05queue\x18\x14 \x01(\bR\x05queue\x12!\n" +
-	"\ffailed_steps\x18\x15 \x01(\bR\vfailedSteps\"\xeb\x01\n" +
+	"\ffailed_steps\x18\x15 \x01(\bR\vfailedSteps\x12)\n" +
+	"\x10unless_dismissed\x18\x16 \x01(\bR\x0funlessDismissed\"\xeb\x01\n" +
 	"\x06MakeUp\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x17\n" +

@@ -164,6 +164,9 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 	isEdit := s.exists()
 	if !isEdit {
 		s = e.beginSeries(s)
+		if err := e.takeOverStart(s, c.NextDue); err != nil {
+			return s, err
+		}
 	}
 	for _, span := range c.Passed {
 		if err := e.recordRange(s, span); err != nil {
@@ -174,7 +177,7 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 		return s, err
 	}
 	if isEdit {
-		e.noteLapse(s, c.Timing.Until)
+		e.noteLapse(s, c)
 		s.record.Former = slices.Insert(s.record.Former[:min(len(s.record.Former), formerMax-1)], 0, s.record.Timing)
 	}
 	if err := e.recordLeftOut(s, c.LeftOut); err != nil {

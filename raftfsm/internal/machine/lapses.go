@@ -1,49 +1,46 @@
 package machine
 
 import (
-	"cmp"
-
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
 // This file stores what package until needs beyond the present schedule.
 
-const (
-	lapsesMax = 8
-	// lapsePatience is how long an edit can take back an end, if the schedule has no next due time.
-	lapsePatience = 24 * 60 * minute
-)
+// lapsesMax is for how many returns of a customer a schedule remembers what its ends have cut off.
+const lapsesMax = 8
 
 // noteLapse remembers the due times that an edit puts beyond the end of a group's schedule, so that they stay ended when
-// the customer returns. Until the schedule has left out a further due time, the next edit takes that back: a mistyped
-// year must not forgive all debts. Call it before the edit sets the next due time.
-func (e *entry) noteLapse(s series, until int64) {
+// the customer returns.
+func (e *entry) noteLapse(s series, c *command.ScheduleGroup) {
 	if !e.follows(untilEndsLaterRuns) {
 		return
 	}
 	g := s.record
-	finalAt := cmp.Or(s.state.NextDue, e.now+lapsePatience)
-	if n := len(g.Lapses); n > 0 && e.now < g.Lapses[n-1].FinalAt {
-		finalAt = g.Lapses[n-1].FinalAt
-		g.Lapses = g.Lapses[:n-1]
+	if c.TakesEndBack && len(g.Lapses) > 0 {
+		g.Lapses = g.Lapses[:len(g.Lapses)-1]
 	}
-	through := min(s.state.LastDue, e.now) // a fast clock must not end later due times
-	if !isPast(until, through) {
+	lapse := &store.Lapse{After: c.Timing.Until, Through: min(s.state.LastDue, e.now)} // a fast clock must not end later due times
+	if !isPast(lapse.After, lapse.Through) {
 		return
 	}
-	g.Lapses = append(g.Lapses[max(len(g.Lapses)+1-lapsesMax, 0):], &store.Lapse{After: until, Through: through, FinalAt: finalAt})
+	if newest := store.NewestLapse(g); newest.GetThrough() == lapse.Through { // the schedule has not gone on since
+		newest.After = min(newest.After, lapse.After)
+		return
+	}
+	g.Lapses = append(g.Lapses[max(len(g.Lapses)+1-lapsesMax, 0):], lapse)
 	s.state.LastRange = "" // the due times after a return get a record of their own
 }
 
-// noteRedriveOfRun lets a scheduled run start whatever end its schedule has at present. Bulk repairs select no run
-// beyond that end, so somebody has named it.
-func (e *entry) noteRedriveOfRun(job *jobState, x *store.Execution) error {
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE || !e.follows(untilEndsLaterRuns) {
-		return nil
+// redrivenUnder returns the version of the schedule whose end does not apply to a redriven run, or 0. Only a redrive by ID
+// is exempt, because a bulk repair may have selected the run before the edit.
+func (e *entry) redrivenUnder(job *jobState, x *store.Execution, inBulk bool) (version uint64, err error) {
+	if inBulk || !store.IsForDueTime(x) || !e.follows(untilEndsLaterRuns) {
+		return 0, nil
 	}
 	s, err := e.loadSeries(job, x.Group)
-	if err == nil {
-		x.RedrivenUnder = s.version()
+	if err != nil {
+		return 0, err
 	}
-	return err
+	return s.version(), nil
 }

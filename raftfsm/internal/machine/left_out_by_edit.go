@@ -41,6 +41,20 @@ func (e *entry) recordStart(s series, start int64) error {
 	return err
 }
 
+// takeOverStart lets a new schedule run its first due time, if an edit of the group's removed schedule has left that out.
+// Nothing is owed for a removed schedule, and the record would take the place of the run.
+func (e *entry) takeOverStart(s series, start int64) error {
+	if start == never || start != s.record.LeftAfter || !e.follows(newScheduleTakesOverStart) {
+		return nil
+	}
+	x, err := e.tx.Execution(s.job.id, s.keyOf(start))
+	if err != nil || x.GetReason() != store.Reason_REASON_EDIT || x.RangeCount != 1 {
+		return err
+	}
+	s.record.LeftAfter--
+	return e.removeRecord(s.job, ledgerRecord{s.keyOf(start), x})
+}
+
 // recordLackOfRuns records that MaxRuns leaves a new schedule without any run. The record is for no due time, so it takes
 // a free moment just before the edit.
 func (e *entry) recordLackOfRuns(s series) error {

@@ -278,6 +278,8 @@ const (
 	requestedPausesAreHolidays
 	// An edit that shortens a fixed delay neither waits for an active execution, nor restarts the delay of a recalled run.
 	shorterDelayPostponesNothing
+	// A group's new schedule runs its start, even if an edit of the removed one has recorded that as missed.
+	newScheduleTakesOverStart
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

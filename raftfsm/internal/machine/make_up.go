@@ -44,7 +44,7 @@ func (e *entry) makeUp(c *command.MakeUp) (*command.Result, error) {
 	case x.Reason == store.Reason_REASON_PAUSED && x.ParentCount > 1 && job.definition().GetFollow().GetEach():
 		return e.makeUpEachResult(job, one)
 	}
-	return e.makeUpInPlace(job, one)
+	return e.makeUpInPlace(job, c, one)
 }
 
 func refusalOfMakeUp(c *command.MakeUp, x *store.Execution, why string) *command.Result {
@@ -52,8 +52,11 @@ func refusalOfMakeUp(c *command.MakeUp, x *store.Execution, why string) *command
 }
 
 // makeUpInPlace runs the record of one execution like a trigger that never ran.
-func (e *entry) makeUpInPlace(job *jobState, one ledgerRecord) (*command.Result, error) {
+func (e *entry) makeUpInPlace(job *jobState, c *command.MakeUp, one ledgerRecord) (_ *command.Result, err error) {
 	x := one.x
+	if x.RedrivenUnder, err = e.redrivenUnder(job, x, c.InBulk); err != nil {
+		return nil, err
+	}
 	x.KeptForRedrive = true
 	e.setPriority(x, job.definition())
 	res, err := e.runAgain(job, &command.Redrive{Job: job.id, Execution: one.exec}, x)
@@ -85,9 +88,9 @@ func (e *entry) makeUpDueTimes(job *jobState, c *command.MakeUp, one ledgerRecor
 		return refusalOfMakeUp(c, x, "it is for every node, and no node is there"), nil
 	case x.RangeCount == 0 && !needsNodes:
 		s.state.Runs++
-		return e.makeUpInPlace(job, one)
+		return e.makeUpInPlace(job, c, one)
 	}
-	return e.runPart(s, one, part.limitedTo(s.runsLeft(len(part.due))))
+	return e.runPart(s, c, one, part.limitedTo(s.runsLeft(len(part.due))))
 }
 
 // A rangePart is some consecutive due times of a record. The fields are as in a MakeUp.
@@ -124,16 +127,16 @@ func (p rangePart) limitedTo(n int) rangePart {
 }
 
 // runPart takes due times out of their record, and gives each an execution. The answer names the first.
-func (e *entry) runPart(s series, one ledgerRecord, part rangePart) (*command.Result, error) {
+func (e *entry) runPart(s series, c *command.MakeUp, one ledgerRecord, part rangePart) (*command.Result, error) {
 	job := s.job
+	redrivenUnder, err := e.redrivenUnder(job, one.x, c.InBulk)
+	if err != nil {
+		return nil, err
+	}
 	if err := cmp.Or(e.completeComeback(job), e.cutOut(s, one, part)); err != nil {
 		return nil, err
 	}
 	res := &command.Result{Status: store.Status_STATUS_PENDING, Changed: true}
-	var redrivenUnder uint64 // see noteRedriveOfRun
-	if e.follows(untilEndsLaterRuns) {
-		redrivenUnder = s.version()
-	}
 	for _, due := range part.due {
 		newExecution := func() *store.Execution {
 			return e.asLateRun(job, &store.Execution{Generation: job.generation(), Group: s.group, Due: due, RedrivenUnder: redrivenUnder}, one.x)

@@ -22,6 +22,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err := e.planComeback(job, x); err != nil {
 		return nil, err
 	}
+	if x.RedrivenUnder, err = e.redrivenUnder(job, x, c.Queue); err != nil {
+		return nil, err
+	}
 	return e.runAgain(job, c, x)
 }
 
@@ -126,6 +129,8 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return notFound("job", c.Job), nil
 	case !IsRedrivable(x):
 		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
+	case x.Dismissed && c.UnlessDismissed:
+		return conflict("execution %s is dismissed (%s)", id, x.Status), nil
 	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x) && !redriveWaitsForTurn(c, x):
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case e.lostItsNode(x):
@@ -197,9 +202,6 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		return err
 	}
 	if err := e.countIfGroupRun(job, x); err != nil {
-		return err
-	}
-	if err := e.noteRedriveOfRun(job, x); err != nil {
 		return err
 	}
 	x.Status = store.Status_STATUS_PENDING

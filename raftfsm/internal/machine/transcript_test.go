@@ -223,8 +223,12 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
 	case "schedule":
+		var passed []*command.Span
+		if due := p.at(a, "passed"); due != 0 {
+			passed = []*command.Span{{From: due, To: due, Count: 1, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_EDIT}}
+		}
 		return scheduleCommand(&command.ScheduleGroup{
-			Job: job, Group: a["group"], Payload: []byte(a["payload"]), NextDue: p.at(a, "next"),
+			Job: job, Group: a["group"], Payload: []byte(a["payload"]), NextDue: p.at(a, "next"), Passed: passed,
 			Timing: &store.Timing{Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay")},
 		}, p.groupSchedule(job, a["group"], seconds(p.now)))
 	case "unschedule":

@@ -1781,11 +1781,6 @@ func (m *Lapse) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.FinalAt != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FinalAt))
-		i--
-		dAtA[i] = 0x18
-	}
 	if m.Through != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Through))
 		i--
@@ -7760,9 +7755,6 @@ func (m *Lapse) SizeVT() (n int) {
 	}
 	if m.Through != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Through))
-	}
-	if m.FinalAt != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.FinalAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -14677,25 +14669,6 @@ func (m *Lapse) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Through |= int64(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-		case 3:
-			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field FinalAt", wireType)
-			}
-			m.FinalAt = 0
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				m.FinalAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
