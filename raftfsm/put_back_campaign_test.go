@@ -118,12 +118,13 @@ func (s *putBackStory) backUp() {
 	c.atLeast = len(s.jobs)
 	if c.isLive {
 		orders := []string{"put", "put", "put", "put", "flush"}
-		untilSnapshot := s.rng.IntN(60)
+		untilRare := s.rng.IntN(60)
+		rare := []string{"snapshot", "purge"}[s.rng.IntN(2)]
 		rng := rand.New(rand.NewPCG(s.rng.Uint64(), 0)) // the speed of a tool changes no other choice
 		s.copy(s.dir, c.dir, func() {
 			s.do(orders[rng.IntN(len(orders))])
-			if untilSnapshot--; untilSnapshot == 0 {
-				s.do("snapshot")
+			if untilRare--; untilRare == 0 {
+				s.do(rare)
 			}
 		})
 	} else {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
+	"github.com/chronos-go/chronos/store"
 )
 
 // copyTo copies the directory at one moment.
@@ -127,7 +128,9 @@ func TestPutBackMirror(t *testing.T) {
 					s.do("snapshot")
 				}
 				if i == 0 && name == "of an older release" {
-					remove(t, s.mustFind("snapshots/*/entry", 1)[0])
+					for _, folder := range snapshotDirs(t, s.dir) { // the start may have taken one, too
+						remove(t, folder, "entry")
+					}
 				}
 				s.do("put")
 				times = append(times, s.copyTo(t.TempDir()))
@@ -229,14 +232,61 @@ func TestSnapshotBeyondLog(t *testing.T) {
 	s.kill()
 	remove(t, s.dir, disk.StateDir)
 	noError(t, withCp.imitateForFile(filepath.Join(earlier.dir, logName), filepath.Join(s.dir, logName)))
-	unconfirmed := testConfig(t, copyDir(t, s.dir))
+	unconfirmed := copyDir(t, s.dir)
 	if got := s.start(); len(got.Jobs) != 2 {
 		t.Errorf("%+v", got)
 	}
-	remove(t, unconfirmed.Dir, watermarkName)
-	checkRefused(t, unconfirmed, "the files are of two times")
-	unconfirmed.TrustView = true
-	if !hasJob(t, mustOpen(t, unconfirmed), "00001") {
+	remove(t, unconfirmed, watermarkName)
+	checkRefused(t, testConfig(t, unconfirmed), "the files are of two times")
+	mustNeedTrust(t, unconfirmed, "00001")
+}
+
+// The tool reads raft.db first, and the rest when the snapshots that go with it are gone. The state is torn. A copy that
+// lacks its snapshots, and is put over later files, looks the same.
+func TestSlowCopyWithOnlyLaterSnapshots(t *testing.T) {
+	t.Parallel()
+	s := newService(t)
+	s.do("put", "purge", "put")
+	early := s.copyTo(t.TempDir())
+	s.do("put", "purge")
+	backup := s.copyTo(t.TempDir())
+	s.kill()
+	for _, name := range []string{logName, watermarkName} {
+		noError(t, withCp.imitateForFile(filepath.Join(early.dir, name), filepath.Join(backup.dir, name)))
+	}
+	s.dir = backup.dir
+	remove(t, s.mustFind("state/gen-*/MANIFEST", 1)[0])
+	mustNeedTrust(t, s.dir, "00002")
+}
+
+// A snapshot of an older release has no stamp, so a clock that was set back makes it look like a stray.
+func TestOnlySnapshotSeemsOlderThanItsEntry(t *testing.T) {
+	t.Parallel()
+	s := newService(t)
+	s.do("put", "purge")
+	s.stop()
+	for _, folder := range snapshotDirs(t, s.dir) {
+		name := filepath.Base(folder)
+		earlier := name[:strings.LastIndex(name, "-")] + "-" + name[len(name)-5:]
+		alter(t, filepath.Join(folder, "meta.json"), func(b []byte) []byte { return []byte(strings.ReplaceAll(string(b), name, earlier)) })
+		remove(t, folder, "entry")
+		noError(t, os.Rename(folder, filepath.Join(filepath.Dir(folder), earlier)))
+	}
+	remove(t, s.dir, disk.StateDir)
+	mustNeedTrust(t, s.dir, "00000")
+}
+
+// mustNeedTrust checks that a start cannot tell, and that its advice leads to a job.
+func mustNeedTrust(t *testing.T, dir, job string) {
+	t.Helper()
+	cfg := testConfig(t, dir)
+	if n, err := OpenNode(cfg); err == nil {
+		t.Fatal("it starts", n.Close())
+	} else if !errors.Is(err, store.ErrCorrupt) || !strings.Contains(err.Error(), "the files are of two times") {
+		t.Fatal(err)
+	}
+	cfg.TrustView = true
+	if !hasJob(t, mustOpen(t, cfg), job) {
 		t.Error("TrustView does not go on from the snapshot")
 	}
 }

@@ -51,17 +51,21 @@ func (c *claim) note(e stampedEntry) {
 	}
 }
 
-// isRefuted reports whether the entries of the log cannot have led to the file.
+// isRefuted reports whether the entries of the log cannot have led to the file, unless a clock was set back.
 func (c *claim) isRefuted() bool {
+	isOlderThanEntry := !c.takenAt.IsZero() && c.takenAt.UnixMilli() < time.Unix(0, c.atOrBefore.stamp.appendedAt).UnixMilli()
+	return c.contradictsLog() || (isOlderThanEntry && !c.hasComparableStamp())
+}
+
+// contradictsLog is isRefuted without trust in any clock.
+func (c *claim) contradictsLog() bool {
 	before := c.atOrBefore
-	hasEntry := before.Index == c.Index
-	switch {
-	case c.Term < before.Term, hasEntry && c.Term != before.Term, c.after.Index != 0 && c.Term > c.after.Term:
-		return true
-	case hasEntry && c.stamp != entryStamp{}:
-		return c.stamp != before.stamp
-	}
-	return !c.takenAt.IsZero() && c.takenAt.UnixMilli() < time.Unix(0, before.stamp.appendedAt).UnixMilli()
+	hasOtherTerm := c.Term < before.Term || (before.Index == c.Index && c.Term != before.Term) || (c.after.Index != 0 && c.Term > c.after.Term)
+	return hasOtherTerm || (c.hasComparableStamp() && c.stamp != before.stamp)
+}
+
+func (c *claim) hasComparableStamp() bool {
+	return c.atOrBefore.Index == c.Index && c.stamp != entryStamp{}
 }
 
 // verdict says whether a file belongs to the log.
@@ -112,10 +116,11 @@ func (e *logEnd) isComplete() bool {
 // hasStrayWatermark reports whether raft.last is left from a later time.
 func (e *logEnd) hasStrayWatermark() bool { return !e.isCopy && e.isComplete() && e.watermark > e.last }
 
-const remedyTwoTimes = "Nothing was changed. Put a backup into an empty directory, instead of over other files; " +
-	"or, if nobody has put files back, open once with TrustView, to go on from the newest ones"
+const remedyTwoTimes = "If a backup was put over other files, put it into an empty directory instead. " +
+	"Otherwise open once with TrustView, to go on from the newest files"
 
+// errCannotTell refuses a directory in which only a snapshot that may be a stray has the newest writes, or any at all.
 func (e *logEnd) errCannotTell(dir, snapshot string) error {
 	return &DamageError{Path: dir, Remedy: remedyTwoTimes, Reason: fmt.Sprintf(
-		"the files are of two times: raft.db ends at entry %d, before the snapshot %s, and was either put back or has lost its end", e.last, snapshot)}
+		"the files are of two times: raft.db ends at entry %d, and nothing shows that the snapshot %s belongs to it", e.last, snapshot)}
 }

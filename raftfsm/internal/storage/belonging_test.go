@@ -57,6 +57,7 @@ func TestFilesAfterLog(t *testing.T) {
 		"damaged meta page":           {func(e *logEnd) { e.hasMetas = false }, cannotTell, belongs},
 		"stray watermark":             {func(e *logEnd) { e.watermark, e.state.Strays = index, strays }, stray, belongs},
 		"sound copy":                  {func(e *logEnd) { e.isCopy, e.watermark = true, index }, stray, stray},
+		"copy with a later state":     {func(e *logEnd) { e.isCopy, e.state.Flushed = true, index }, stray, belongs},
 		"copy with a short tree":      {func(e *logEnd) { e.isCopy, e.watermark, e.mustReach = true, index, 11 }, belongs, stray},
 		"torn copy":                   {func(e *logEnd) { e.isCopy, e.hasTree, e.watermark = true, false, index }, belongs, stray},
 		"beyond a torn copy":          {func(e *logEnd) { e.isCopy, e.hasTree = true, false }, stray, stray},

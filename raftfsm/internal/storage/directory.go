@@ -130,6 +130,9 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	if r.straysMovedTo != "" {
 		d.Recovered = reasonStrays + "; they are now in quarantine/" + filepath.Base(r.straysMovedTo)
+		if r.plan.reason != "" {
+			d.Recovered += "; also, " + r.plan.reason
+		}
 	}
 	if r.membersKnown {
 		d.Epoch = EpochOf(r.conf)

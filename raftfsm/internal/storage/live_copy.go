@@ -48,7 +48,7 @@ func (r *recovery) mendCopy() error {
 			return err
 		}
 	}
-	r.isCopy = true
+	r.isMended = true
 	return diskError(c.replaceLog())
 }
 
@@ -154,7 +154,7 @@ func (c *liveCopy) replaceLog() error {
 	first, last := found.around(c.base)
 	isWhole := c.isWhole()
 	if !isWhole && !c.baseHasJobs && !putsJob(found, first, last) {
-		return &DamageError{Path: c.r.cfg.Dir, Reason: reasonCopy + ", and no sound part of it has a job", Remedy: remedyCopy}
+		return c.r.explainRefusal(&DamageError{Path: c.r.cfg.Dir, Reason: reasonCopy + ", and no sound part of it has a job", Remedy: remedyCopy})
 	}
 	draft := &logDraft{
 		dir: c.r.cfg.Dir, logID: c.logID, nodeID: c.nodeID, term: max(c.base.Term, found.entries[last].term),

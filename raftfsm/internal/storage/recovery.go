@@ -51,7 +51,7 @@ type recovery struct {
 	earlierStarts *startsRecord // what startsFile said before this start; nil until this one is counted
 	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
 	grown         bool          // the log has begun as that of a single process
-	isCopy        bool          // see liveCopy
+	isMended      bool          // mendCopy has given a live copy a new raft.db
 	owedMark      *disk.Running
 	plan          plan
 	startPoint    *raft.SnapshotMeta
@@ -197,7 +197,7 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	if r.contents = r.survey.contents; r.contents != nil && !r.isCopy { // a copy has a new file by now
+	if r.contents = r.survey.contents; r.contents != nil && !r.isMended {
 		r.logs, err = r.contents.open(r.cfg.Dir, r.cfg.NoSync)
 	} else {
 		r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
@@ -360,10 +360,10 @@ func (r *recovery) choosePlan() (err error) {
 		r.plan, err = r.evidence.choosePlan()
 	}
 	if err != nil {
-		return err
+		return r.explainRefusal(err)
 	}
 	switch {
-	case r.isCopy:
+	case r.isMended:
 		r.log.Info("chronos: starting from the copy of a running directory", "path", r.cfg.Dir, "index", r.plan.lastIndex)
 		if r.plan.reason != "" {
 			r.plan.reason = reasonCopy

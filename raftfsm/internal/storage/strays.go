@@ -23,6 +23,7 @@ type survey struct {
 	contents      *logContents // nil without hasTree
 	salvage       *tornLog     // nil without isCopy
 	snapshots     []*surveyedSnapshot
+	doubtful      string // a stray snapshot that the log does not contradict; "" if there is none
 }
 
 type surveyedSnapshot struct {
@@ -60,6 +61,9 @@ func (r *recovery) findStrays() error {
 			return s.errCannotTell(r.cfg.Dir, snapshot.name)
 		case v == stray:
 			strays = append(strays, snapshot.name)
+			if snapshot.logID != "" && !snapshot.contradictsLog() {
+				s.doubtful = snapshot.name
+			}
 		}
 	}
 	r.straySnapshots = strays
@@ -71,6 +75,14 @@ func (r *recovery) findStrays() error {
 		r.strayFiles = slices.Insert(r.strayFiles, 0, watermarkName)
 	}
 	return nil
+}
+
+// explainRefusal replaces the error of a start that cannot do without the strays, if one of them may belong to the log after all.
+func (r *recovery) explainRefusal(err error) error {
+	if r.survey.doubtful == "" || len(r.straySnapshots) == 0 {
+		return err
+	}
+	return r.survey.errCannotTell(r.cfg.Dir, r.survey.doubtful)
 }
 
 // readSnapshots takes the positions from the names, which a damaged snapshot has, too.
@@ -179,7 +191,7 @@ func (r *recovery) setAsideStraySnapshots() error {
 func (r *recovery) setAsideStrayState() error {
 	applied := r.state.Applied()
 	end := &claim{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
-	if r.cfg.Cluster != nil || r.isCopy || r.state.LogID() != r.logID || r.survey.judgeState(end) == belongs {
+	if r.cfg.Cluster != nil || r.isMended || r.state.LogID() != r.logID || r.survey.judgeState(end) == belongs {
 		return nil
 	}
 	if err := r.closeState(); err != nil {
