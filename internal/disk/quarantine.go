@@ -141,10 +141,11 @@ func newQuarantine(root string) (string, error) {
 	return dir, os.Mkdir(dir, 0o700)
 }
 
-// QuarantineBefore returns the path of the oldest quarantine in dir, or "" if no quarantine is older than t.
+// QuarantineBefore returns the path of the oldest quarantine in dir, or "" if all are newer than t. Names have
+// whole seconds, so one of the same second counts as older.
 func QuarantineBefore(dir string, t time.Time) string {
 	all := Quarantines(dir)
-	if len(all) == 0 || filepath.Base(all[0]) >= t.UTC().Format(stampLayout) {
+	if len(all) == 0 || filepath.Base(all[0]) >= t.Add(time.Second).UTC().Format(stampLayout) {
 		return ""
 	}
 	return all[0]
