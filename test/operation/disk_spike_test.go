@@ -59,7 +59,9 @@ func TestHistoryGivesWayOnlyToAShortageThatLasts(t *testing.T) {
 				during(r)
 				time.Sleep(70 * time.Second)
 				wantSpikeSatOut(r.T, r.Scheduler, items[0])
-				r.StopFor(55 * time.Minute)
+				for range 5 {
+					r.StopFor(11 * time.Minute)
+				}
 				wantSpikeSatOut(r.T, r.Scheduler, items[0])
 				r.StopFor(5 * time.Minute)
 				r.MustTrigger("job", chronos.TriggerRequest{})
