@@ -278,6 +278,7 @@ type Scheduler struct {
 //
 // Snapshots, purges and automatic backups that are due begin in the background. If three processes in a row have ended
 // before such work was complete, New of a single process waits for it: up to 30 s for the files, and as long for a backup.
+// Each wait that does not suffice doubles the next, up to 16 minutes.
 //
 // In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
 // least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the memory in use stays near it,

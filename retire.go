@@ -279,7 +279,7 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (found bool, err error) {
 	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
 		mayStillRegister := s.now().Sub(time.Unix(0, node.At)) < registrationGrace
-		found = canRun(node, def) || (mayStillRegister && !s.staysAbsent(def.Handler))
+		found = canRun(node, def) || (mayStillRegister && !s.noteAbsent(def.Handler))
 		return !found, nil
 	})
 	return found, err

@@ -22,10 +22,10 @@ func (s *Scheduler) notePreviousLife() {
 	}
 }
 
-// staysAbsent reports whether so many processes have ended without a handler that this one need not wait for it. In a
-// cluster, another node may yet bring it.
-func (s *Scheduler) staysAbsent(handler string) bool {
-	return s.options.Cluster == nil && s.notes().StaysAbsent(handler)
+// noteAbsent notes that this process lacks a handler. It reports whether so many have ended without it that this one need
+// not wait. In a cluster, another node may yet bring it.
+func (s *Scheduler) noteAbsent(handler string) (isGone bool) {
+	return s.options.Cluster == nil && s.notes().NoteAbsent(handler)
 }
 
 // checkAfterShortRuns makes the checks of a Run's first minute at once, if the last Run has ended before them.
@@ -33,7 +33,8 @@ func (s *Scheduler) checkAfterShortRuns(ctx context.Context, shortRuns int) {
 	if shortRuns == 0 {
 		return
 	}
-	if shortRuns%lives.LikeAMinute == 0 {
+	const runsPerLook = 20 // a command that runs each minute must not fill its log
+	if shortRuns%runsPerLook == 0 {
 		s.findingsLog.LookNow()
 	}
 	s.checkAllRetiring(ctx)

@@ -39,7 +39,7 @@ func (l *LifeCycle) startKeeper(starting context.Context) {
 	})
 	l.keeper = backups.Start(cfg)
 	if mustWait && l.options.Cluster == nil {
-		lives.Await(starting, done)
+		notes.Await(starting, lives.Backup, done, l.node.Logger)
 	}
 }
 

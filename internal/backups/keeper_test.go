@@ -493,6 +493,27 @@ func TestKeeperRemovesNothingOfOthersSoonAfterARestore(t *testing.T) {
 	})
 }
 
+// Each process ends between its upload and the removal of older backups, and the next has nothing to write.
+func TestKeeperRemovesAPileAtItsStart(t *testing.T) {
+	const kept = 2
+	for lives, want := range map[int]int{pileMax + kept - 1: pileMax + kept - 1, pileMax + kept: kept} {
+		atSite(t, func(s *site) {
+			s.set(circumstances{deleteErr: errBoom})
+			for range lives {
+				s.Stop()
+				s.wait(61)
+				s.change()
+				s.start()
+			}
+			s.set(circumstances{})
+			s.restart()
+			if n := len(s.stored()); n != want {
+				s.t.Errorf("%d files are left after %d lives, want %d", n, lives, want)
+			}
+		})
+	}
+}
+
 // While a backup is read back, another writer may take the store, or a person may empty it.
 func TestKeeperRemovesNothingUnlessItsFileIsTheNewest(t *testing.T) {
 	atSite(t, func(s *site) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/chronos-go/chronos/internal/lives"
 )
 
 // probation is how long another writer has to object before its backups are removed.
@@ -30,9 +28,12 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 	}
 }
 
+// pileMax is how many backups of short processes may be surplus, before one of them removes those of the others.
+const pileMax = 20
+
 // prunePile removes the backups that pile up if processes keep ending between their upload and prune.
 func (k *Keeper) prunePile(ctx context.Context, v view) {
-	if v.isNew && len(k.surplus(v.files, time.Now())) >= lives.LikeAMinute && k.readBack(ctx, v.files[0], k.yield) == nil {
+	if v.isNew && len(k.surplus(v.files, time.Now())) >= pileMax && k.readBack(ctx, v.files[0], k.yield) == nil {
 		k.prune(ctx, v.files)
 	}
 }
@@ -68,7 +69,7 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	return out
 }
 
-// hasOnlyShortWriters reports whether each of the last lives.LikeAMinute writers has ended within its probation. Such a
+// hasOnlyShortWriters reports whether each of the last pileMax writers has ended within its probation. Such a
 // service restores at each start, and none of its processes would ever remove a backup of another.
 func hasOnlyShortWriters(files []File) bool {
 	writers := map[int64]bool{}
@@ -77,7 +78,7 @@ func hasOnlyShortWriters(files []File) bool {
 			return false
 		}
 		writers[f.since] = true
-		if len(writers) == lives.LikeAMinute {
+		if len(writers) == pileMax {
 			return true
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"maps"
 )
 
-// LikeAMinute is how many short lives in a row stand in for one that lasts a minute.
-const LikeAMinute = 20
+// AbsentFor is how many short lives in a row must lack a handler, in place of one that waits for it in vain.
+const AbsentFor = 20
 
 // absentMax is how many handlers fit into the file. Further ones get their turn when the jobs of these are gone.
 const absentMax = 150
@@ -22,9 +22,9 @@ func (b *Notebook) NotePresent(handlers []string) {
 	})
 }
 
-// StaysAbsent notes that this process waits for the program to register a handler. It reports whether LikeAMinute
+// NoteAbsent notes that this process waits for the program to register a handler. It reports whether AbsentFor
 // processes in a row have done so in vain.
-func (b *Notebook) StaysAbsent(handler string) (stays bool) {
+func (b *Notebook) NoteAbsent(handler string) (stays bool) {
 	key := keyOf(handler)
 	b.Edit(func(n *Notes) {
 		if b.absentBefore == nil { // a handler for which nobody waits any more is forgotten
@@ -33,9 +33,9 @@ func (b *Notebook) StaysAbsent(handler string) (stays bool) {
 			n.Absent = map[uint32]int{}
 		}
 		if len(n.Absent) < absentMax {
-			n.Absent[key] = min(b.absentBefore[key]+1, LikeAMinute)
+			n.Absent[key] = min(b.absentBefore[key]+1, AbsentFor)
 		}
-		stays = b.absentBefore[key] == LikeAMinute
+		stays = b.absentBefore[key] == AbsentFor
 	})
 	return stays
 }

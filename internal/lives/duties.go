@@ -2,6 +2,7 @@ package lives
 
 import (
 	"context"
+	"log/slog"
 	"time"
 )
 
@@ -16,16 +17,21 @@ const (
 	dutyCount
 )
 
+func (d Duty) String() string { return [dutyCount]string{"files", "backup", "retention"}[d] }
+
 type progress struct {
 	Begun  int // times since it was last done, or waited for
+	InVain int // waits since it was last done
 	DoneAt time.Time
 }
 
 const (
 	// triesInBackground is how many processes in a row may cut a duty short, before one waits for it.
 	triesInBackground = 3
-	// patience is how long a start then waits at most.
-	patience = 30 * time.Second
+	// patience is how long a start then waits at first. Each wait in vain doubles that, up to doublingsMax times, because
+	// a duty begins anew in each process.
+	patience     = 30 * time.Second
+	doublingsMax = 5
 )
 
 // Begin notes a try of a duty, and reports whether this process must wait for it. A try does not count if the duty was
@@ -50,15 +56,19 @@ func (b *Notebook) Done(d Duty) {
 	b.Edit(func(n *Notes) { n.Duties[d] = progress{DoneAt: time.Now()} })
 }
 
-// Await holds up a start until done is closed. It leaves the start half of the time until its deadline.
-func Await(starting context.Context, done <-chan struct{}) {
-	limit := patience
+// Await holds up a start until a duty closes done. It leaves the start half of the time until its deadline.
+func (b *Notebook) Await(starting context.Context, d Duty, done <-chan struct{}, log *slog.Logger) {
+	var limit time.Duration
+	b.Edit(func(n *Notes) { limit = patience << min(max(n.Duties[d].InVain, 0), doublingsMax) })
 	if deadline, ok := starting.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
 	}
 	select {
 	case <-done:
-	case <-time.After(limit):
 	case <-starting.Done():
+	case <-time.After(limit):
+		b.Edit(func(n *Notes) { n.Duties[d].InVain++ })
+		log.Warn("chronos: processes keep ending before their periodic work is done; going on in the background", "duty", d.String(),
+			"duration", limit.Round(time.Millisecond), "advice", "let one process run for longer, or give NewContext more time")
 	}
 }

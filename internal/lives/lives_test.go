@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 func inPlace() error { return nil }
@@ -22,7 +27,7 @@ func TestNotesSurviveUnlessDamaged(t *testing.T) {
 	b := Open(dir, inPlace)
 	b.Edit(func(n *Notes) { n.ShortRuns = 77777 })
 	for i := range 3 * absentMax {
-		b.StaysAbsent(fmt.Sprint(i))
+		b.NoteAbsent(fmt.Sprint(i))
 	}
 	Open(dir, func() error { return os.ErrNotExist }).Edit(func(n *Notes) { n.ShortRuns = 1 })
 	if got := shortRunsIn(dir); got != 77777 {
@@ -60,16 +65,49 @@ func TestEveryFourthTryIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestAwaitLeavesTimeForTheStart(t *testing.T) {
+func TestWaitsGrowUntilTheDutyIsDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for deadline, want := range map[time.Duration]time.Duration{time.Hour: patience, 2 * time.Second: time.Second} {
+		dir := t.TempDir()
+		var log strings.Builder
+		var waits []time.Duration
+		await := func(deadline time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			defer cancel()
 			began := time.Now()
-			Await(ctx, nil)
-			cancel()
-			if got := time.Since(began); got != want {
-				t.Errorf("waited %v of %v", got, deadline)
-			}
+			Open(dir, inPlace).Await(ctx, Files, nil, slog.New(slog.NewTextHandler(&log, nil)))
+			waits = append(waits, time.Since(began))
+		}
+		for range 7 {
+			await(time.Hour)
+		}
+		await(2 * time.Second)
+		Open(dir, inPlace).Done(Files)
+		await(time.Hour)
+		if got := fmt.Sprint(waits); got != "[30s 1m0s 2m0s 4m0s 8m0s 16m0s 16m0s 1s 30s]" || strings.Count(log.String(), "duty=files") != len(waits) {
+			t.Errorf("the waits are %s, and the log is:\n%s", got, &log)
+		}
+	})
+}
+
+// FuzzNotes: whatever the file has, the next process reads what this one notes.
+func FuzzNotes(f *testing.F) {
+	f.Add([]byte(`{"ShortRuns": 3, "Duties": [{"Begun": 9, "InVain": -1}], "Absent": {"7": 1}}`), true)
+	f.Add([]byte(`{"Absent": null, "Room": []}`), true)
+	f.Add(bytes.Repeat([]byte(" "), fileSize), false)
+	f.Fuzz(func(t *testing.T, content []byte, hasChecksum bool) {
+		if hasChecksum {
+			content = frame(content)
+		}
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, disk.NotesName), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		b := Open(dir, inPlace)
+		b.Begin(Files, time.Hour)
+		b.NoteAbsent("handler")
+		b.Edit(func(n *Notes) { n.ShortRuns = 7 })
+		if got := shortRunsIn(dir); got != 7 {
+			t.Errorf("got %d", got)
 		}
 	})
 }

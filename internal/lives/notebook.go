@@ -21,18 +21,22 @@ import (
 type Notes struct {
 	// ShortRuns counts the runs of the planner in a row that have not reached their first regular round of retention.
 	ShortRuns int
+	// RunBegan is when the newest run of the planner began.
+	RunBegan time.Time
 	// JobsScanned is how many jobs, in the order of their IDs, retention has checked in such runs.
 	JobsScanned int
 	Room        Room
 	Duties      [dutyCount]progress
-	Absent      map[uint32]int // see Notebook.StaysAbsent
+	Absent      map[uint32]int // see Notebook.NoteAbsent
 }
 
 // Room is the room that a disk has had in the long run.
 type Room struct {
-	Bytes   int64     // 0 if it is not known
-	FellAt  time.Time // since when the room has been smaller; zero if it is not
-	Largest int64     // since then
+	Bytes int64 // 0 if it is not known
+	// These are zero unless the room is smaller at present.
+	Lasted  time.Duration // how long it had been so at SeenAt
+	SeenAt  time.Time
+	Largest int64 // in that time
 }
 
 // A Notebook holds the notes of a node. The zero Notebook keeps them in memory.
@@ -43,7 +47,7 @@ type Notebook struct {
 	mu           sync.Mutex
 	notes        Notes
 	saved        []byte
-	absentBefore map[uint32]int // Notes.Absent of the previous process; nil until StaysAbsent replaces that
+	absentBefore map[uint32]int // Notes.Absent of the previous process; nil until NoteAbsent replaces that
 }
 
 // The file is one block, which is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync.

@@ -20,7 +20,7 @@ const eventsPerRecord = 3
 func (j *janitor) removeOldEvents(ctx context.Context) error {
 	cutoff := int64(0)
 	if age := j.cfg.Retention.Age; age > 0 {
-		cutoff = j.cfg.time().Add(-age).UnixNano()
+		cutoff = j.present().Add(-age).UnixNano()
 	}
 	for more := true; more; {
 		through, err := j.lastOldEvent(cutoff)

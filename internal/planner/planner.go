@@ -146,11 +146,11 @@ func (p *Planner) Run(ctx context.Context) {
 	defer func() { p.attendance.sign(p.now(), 0) }()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	followsShortRun := p.countRun() > 0 && !p.cfg.SimulatedClock
-	tasks.Go(func() { p.janitor.run(ctx, followsShortRun) })
+	last := p.noteRun()
+	tasks.Go(func() { p.janitor.run(ctx, last) })
 	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
-	tasks.Go(func() { p.freeSlots(ctx, followsShortRun) })
+	tasks.Go(func() { p.freeSlots(ctx, last.wasShort) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

@@ -52,6 +52,7 @@ type janitor struct {
 	scanFrom string               // where the scan of all jobs continues
 	// expiredBefore is where pruneExpired continues: it has seen all records that ended before this time.
 	expiredBefore int64
+	trustedUntil  time.Time // zero, except during catchUp
 
 	mu      sync.Mutex
 	running bool // run is active; otherwise observe notes nothing
@@ -97,7 +98,7 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 
 // run removes old records and events once a minute, until ctx ends. It has its own goroutine, so that this
 // delays no fire.
-func (j *janitor) run(ctx context.Context, followsShortRun bool) {
+func (j *janitor) run(ctx context.Context, last lastRun) {
 	j.setRunning(true)
 	defer j.setRunning(false)
 	every := pruneEvery
@@ -109,8 +110,8 @@ func (j *janitor) run(ctx context.Context, followsShortRun bool) {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
 		}
 	}
-	if followsShortRun {
-		report(j.catchUp(ctx))
+	if last.wasShort {
+		report(j.catchUp(ctx, last))
 	}
 	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *lives.Notes) { n.ShortRuns = 0 }) })
 	for sleep(ctx, every) {
@@ -213,7 +214,7 @@ func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 // removed the old records of most of the given jobs, which saves searching them.
 func (j *janitor) findJobsToPrune(jobs []string, byIndex, scan bool) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
-	now := j.cfg.time().UnixNano()
+	now := j.present().UnixNano()
 	check := func(r *store.Reader, id string, job *store.Job, byIndex bool) error {
 		cmds, err := j.cleanupCommands(r, id, job, byIndex, now)
 		work = append(work, cmds...)

@@ -52,7 +52,7 @@ func (j *janitor) pruneExpired(ctx context.Context, news *news) (byIndex bool, e
 	if err != nil || !byIndex {
 		return false, err
 	}
-	now := j.cfg.time().UnixNano()
+	now := j.present().UnixNano()
 	cutoff := now - int64(j.cfg.Retention.Age)
 	j.mu.Lock()
 	j.expiredKeys = store.KeyFloor(cutoff) // before the first read, so that observe misses no end

@@ -16,20 +16,42 @@ const (
 	scansAtStart = 10
 	// overtime is how long it may hold up the end of a run, if the last runs have all cut it short.
 	overtime = time.Second
+	// trustedGap is how far beyond the beginning of the last run that round believes the clock, which may not be set yet.
+	trustedGap = 24 * time.Hour
 )
 
-// countRun counts this run as short in advance, and returns how many short runs came before it.
-func (p *Planner) countRun() (before int) {
+// A lastRun is what a run of the planner knows of the one before it.
+type lastRun struct {
+	wasShort bool
+	began    time.Time // zero if that is not known
+}
+
+// noteRun counts this run as short in advance.
+func (p *Planner) noteRun() (last lastRun) {
 	p.cfg.Notes().Edit(func(n *lives.Notes) {
-		before = n.ShortRuns
+		last = lastRun{wasShort: n.ShortRuns > 0 && !p.cfg.SimulatedClock, began: n.RunBegan}
 		n.ShortRuns++
+		n.RunBegan = p.cfg.time()
 	})
-	return before
+	return last
+}
+
+// present returns the time from which retention counts ages.
+func (j *janitor) present() time.Time {
+	now := j.cfg.time()
+	if !j.trustedUntil.IsZero() && now.After(j.trustedUntil) {
+		return j.trustedUntil
+	}
+	return now
 }
 
 // catchUp is the round of retention that follows a short run. It does not give way to the planner, which may be behind
 // for all of each run.
-func (j *janitor) catchUp(run context.Context) error {
+func (j *janitor) catchUp(run context.Context, last lastRun) error {
+	if !last.began.IsZero() {
+		j.trustedUntil = last.began.Add(trustedGap)
+		defer func() { j.trustedUntil = time.Time{} }()
+	}
 	if mustWait := j.cfg.Notes().Begin(lives.Retention, 0); mustWait {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(run), overtime)
 		defer cancel()

@@ -43,10 +43,10 @@ func TestRetentionOutlastsTheFourthRunThatCutsItShort(t *testing.T) {
 	h.add("a", 2*time.Hour, nil)
 	ended, end := context.WithCancel(t.Context())
 	end()
-	_ = h.catchUp(t.Context()) // a complete round does not count
+	_ = h.catchUp(t.Context(), lastRun{}) // a complete round does not count
 	h.pruned = nil
 	for run := 1; run <= 5; run++ {
-		if err := h.catchUp(ended); len(h.pruned) != run/4 {
+		if err := h.catchUp(ended, lastRun{}); len(h.pruned) != run/4 {
 			t.Errorf("run %d: %v; %v", run, h.pruned, err)
 		}
 	}

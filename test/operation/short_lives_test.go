@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -58,6 +60,71 @@ func TestRetentionWaitsAfterALongLife(t *testing.T) {
 		next.Start()
 		if before, after := r.CountRecords("job"), next.CountRecords("job"); before != 1 || after != 0 {
 			r.T.Errorf("%d records after a long life, %d after a short one", before, after)
+		}
+	})
+}
+
+func TestWrongClockAfterAShortLifeCostsNoHistory(t *testing.T) {
+	t.Parallel()
+	var options chronos.Options
+	clock := new(testhook.Clock)
+	testhook.Of(&options).Clock = clock
+	rig.OnDisk(t, options, func(r *rig.Node) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		r.Start()
+		time.Sleep(30 * time.Second)
+		r.Stop()
+		clock.Set(10 * 365 * 24 * time.Hour)
+		r.Open()
+		r.Start()
+		time.Sleep(20 * time.Second)
+		if n := r.CountRecords("job"); n != 1 {
+			r.T.Errorf("%d records", n)
+		}
+	})
+}
+
+// The machine has no battery, and learns the time after each start.
+func TestClockThatStartsInThePastRepeatsNoPurge(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	options := chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	clock := new(testhook.Clock)
+	testhook.Of(&options).Clock = clock
+	rig.OnDisk(t, options, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		mustErase(r.T, r.Ctx, r.Scheduler, "a", 1)
+		r.StopFor(30 * time.Hour)
+		time.Sleep(time.Second)
+		r.Stop()
+		clock.Set(-20 * 365 * 24 * time.Hour)
+		r.Open()
+		time.Sleep(10 * time.Second)
+		clock.Set(0)
+		time.Sleep(2 * time.Minute)
+		if n := strings.Count(log.String(), "purged erased data"); n != 1 {
+			r.T.Errorf("%d purges", n)
+		}
+	})
+}
+
+// The start sets the damaged state aside, and purges within the same second.
+func TestPurgeAtTheStartReportsItsQuarantine(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		mustErase(r.T, r.Ctx, r.Scheduler, "a", 1)
+		r.Stop()
+		r.Must(os.Remove(filepath.Join(r.Opts.Dir, "state/gen-000001/MANIFEST")))
+		time.Sleep(30 * time.Hour)
+		r.Open()
+		time.Sleep(2 * time.Minute)
+		if w := r.Status().Warnings; len(w) != 1 || w[0].Kind != chronos.WarningNotPurged {
+			r.T.Errorf("the warnings are %+v", w)
 		}
 	})
 }
@@ -129,7 +196,7 @@ func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{ID: "failing", PauseOnFailure: true})
 		r.MustTrigger("failing", chronos.TriggerRequest{})
-		for life := range lives.LikeAMinute + 1 {
+		for life := range lives.AbsentFor + 1 {
 			time.Sleep(time.Second)
 			if ids := stored(); ids != " retrying late paused sometimes" {
 				r.T.Fatalf("after %d lives:%s", life, ids)
@@ -151,8 +218,9 @@ func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
 }
 
 func TestShortLivesWithoutAVolumeLevelOff(t *testing.T) {
+	const mostFiles = 20
 	atSite(t, func(s *site) {
-		for life := range lives.LikeAMinute + 5 {
+		for life := range mostFiles + 5 {
 			i := s.start(func(o *chronos.Options) {
 				o.Retention.Age = time.Minute
 				o.Backups.Keep = 2
@@ -169,7 +237,7 @@ func TestShortLivesWithoutAVolumeLevelOff(t *testing.T) {
 			s.must(i.Close())
 			time.Sleep(10 * 24 * time.Hour)
 		}
-		if names := s.shelf.allNames(); len(names) > lives.LikeAMinute {
+		if names := s.shelf.allNames(); len(names) > mostFiles {
 			s.t.Errorf("%d files: %v", len(names), names)
 		}
 	})

@@ -19,7 +19,7 @@ const verifiedLasts = time.Hour
 const littleToReplay = 128 << 10
 
 // CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
-// processes of a single node have all ended too soon for that, it waits; see lives.Await.
+// processes of a single node have all ended too soon for that, it waits; see Notebook.Await.
 func (k *Keeper) CatchUp(ctx, starting context.Context) {
 	if k.isInMemory() {
 		return
@@ -40,7 +40,7 @@ func (k *Keeper) CatchUp(ctx, starting context.Context) {
 		}
 	})
 	if mustWait && !k.cfg.InCluster { // a member may lead already, and would hold up all others
-		lives.Await(starting, done)
+		k.notes.Await(starting, lives.Files, done, k.cfg.Log)
 	}
 }
 

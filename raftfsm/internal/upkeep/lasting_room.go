@@ -9,7 +9,11 @@ import (
 // Refused work can be sent again, but history that is shed is gone. So new work goes by the room of the moment, and
 // history by the lasting room, which falls only when other programs have held the space for shortageLasts. That time
 // begins when a process sees the shortage, and goes on across restarts.
-const shortageLasts = time.Hour
+const (
+	shortageLasts = time.Hour
+	// unseenMax is how much of a time without a measurement counts. The disk may have had room between two processes.
+	unseenMax = 15 * time.Minute
+)
 
 // lastingRoom notes the room of this node's volume in a reading, and returns its lasting room. The caller holds mu.
 func (k *Keeper) lastingRoom(r *Reading) (room int64) {
@@ -42,7 +46,11 @@ func roomBeforeStart(noted int64, first *Reading) int64 {
 // followRoom returns the lasting room after a measurement. It ignores small changes, each of which would cost a write.
 func followRoom(r lives.Room, measured int64, now time.Time) lives.Room {
 	exceeds := func(a, b int64) bool { return a > b+b/64 }
-	if !r.FellAt.IsZero() && now.Sub(r.FellAt) >= shortageLasts {
+	if unseen := now.Sub(r.SeenAt); !r.SeenAt.IsZero() && unseen.Abs() >= time.Minute {
+		r.Lasted += min(max(unseen, 0), unseenMax)
+		r.SeenAt = now
+	}
+	if r.Lasted >= shortageLasts {
 		r = lives.Room{Bytes: r.Largest}
 	}
 	switch {
@@ -50,8 +58,8 @@ func followRoom(r lives.Room, measured int64, now time.Time) lives.Room {
 		return lives.Room{Bytes: measured}
 	case !exceeds(r.Bytes, measured):
 		return lives.Room{Bytes: r.Bytes}
-	case r.FellAt.IsZero(), r.FellAt.After(now): // in the second case, the clock was set back
-		r.FellAt = now
+	case r.SeenAt.IsZero():
+		r.SeenAt = now
 	}
 	if exceeds(measured, r.Largest) {
 		r.Largest = measured

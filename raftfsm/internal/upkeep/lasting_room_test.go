@@ -12,22 +12,27 @@ func TestLastingRoomIsTheLargestOfAnHour(t *testing.T) {
 	var room lives.Room
 	now := time.Unix(1e9, 0)
 	for i, c := range []struct {
-		after          time.Duration
+		times          int
+		every          time.Duration
 		measured, want int64
 	}{
-		{0, 6400, 6400},
-		{48 * time.Hour, 100, 6400},
-		{time.Minute, 6350, 6400}, // the spike is over
-		{time.Hour, 5000, 6400},
-		{59 * time.Minute, 100, 6400},
-		{time.Minute, 100, 5000}, // a spike at the end of a shortage
-		{-48 * time.Hour, 200, 5000},
-		{time.Hour, 100, 200},
-		{0, 300, 300},
+		{1, 0, 6400, 6400},
+		{1, 48 * time.Hour, 100, 6400},
+		{1, time.Minute, 6350, 6400}, // the spike is over
+		{1, time.Hour, 5000, 6400},
+		{59 * 60, time.Second, 100, 6400},
+		{1, time.Minute, 100, 5000}, // a spike at the end of a shortage
+		{1, -48 * time.Hour, 200, 5000},
+		{3, 24 * time.Hour, 100, 5000},
+		{1, 24 * time.Hour, 100, 200},
+		{1, 0, 300, 300},
 	} {
-		now = now.Add(c.after)
-		if room = followRoom(room, c.measured, now); room.Bytes != c.want {
-			t.Errorf("measurement %d: %d, want %d", i, room.Bytes, c.want)
+		for range c.times {
+			now = now.Add(c.every)
+			room = followRoom(room, c.measured, now)
+		}
+		if room.Bytes != c.want {
+			t.Errorf("row %d: %d, want %d", i, room.Bytes, c.want)
 		}
 	}
 }
