@@ -21,7 +21,7 @@ func (d Duty) String() string { return [dutyCount]string{"files", "backup", "ret
 
 type progress struct {
 	Begun  int // times since it was last done, or waited for
-	InVain int // waits since it was last done
+	InVain int // whole waits since it was last done
 	DoneAt time.Time
 }
 
@@ -60,6 +60,7 @@ func (b *Notebook) Done(d Duty) {
 func (b *Notebook) Await(starting context.Context, d Duty, done <-chan struct{}, log *slog.Logger) {
 	var limit time.Duration
 	b.Edit(func(n *Notes) { limit = patience << min(max(n.Duties[d].InVain, 0), doublingsMax) })
+	whole := limit
 	if deadline, ok := starting.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
 	}
@@ -67,7 +68,9 @@ func (b *Notebook) Await(starting context.Context, d Duty, done <-chan struct{},
 	case <-done:
 	case <-starting.Done():
 	case <-time.After(limit):
-		b.Edit(func(n *Notes) { n.Duties[d].InVain++ })
+		if limit == whole {
+			b.Edit(func(n *Notes) { n.Duties[d].InVain++ })
+		}
 		log.Warn("chronos: processes keep ending before their periodic work is done; going on in the background", "duty", d.String(),
 			"duration", limit.Round(time.Millisecond), "advice", "let one process run for longer, or give NewContext more time")
 	}

@@ -77,13 +77,13 @@ func TestWaitsGrowUntilTheDutyIsDone(t *testing.T) {
 			Open(dir, inPlace).Await(ctx, Files, nil, slog.New(slog.NewTextHandler(&log, nil)))
 			waits = append(waits, time.Since(began))
 		}
+		await(2 * time.Second)
 		for range 7 {
 			await(time.Hour)
 		}
-		await(2 * time.Second)
 		Open(dir, inPlace).Done(Files)
 		await(time.Hour)
-		if got := fmt.Sprint(waits); got != "[30s 1m0s 2m0s 4m0s 8m0s 16m0s 16m0s 1s 30s]" || strings.Count(log.String(), "duty=files") != len(waits) {
+		if got := fmt.Sprint(waits); got != "[1s 30s 1m0s 2m0s 4m0s 8m0s 16m0s 16m0s 30s]" || strings.Count(log.String(), "duty=files") != len(waits) {
 			t.Errorf("the waits are %s, and the log is:\n%s", got, &log)
 		}
 	})

@@ -21,8 +21,8 @@ import (
 type Notes struct {
 	// ShortRuns counts the runs of the planner in a row that have not reached their first regular round of retention.
 	ShortRuns int
-	// RunBegan is when the newest run of the planner began.
-	RunBegan time.Time
+	// NewReading is a time at which a run of the planner began, and OldReading such a time at least a minute from it.
+	NewReading, OldReading time.Time
 	// JobsScanned is how many jobs, in the order of their IDs, retention has checked in such runs.
 	JobsScanned int
 	Room        Room

@@ -16,22 +16,25 @@ const (
 	scansAtStart = 10
 	// overtime is how long it may hold up the end of a run, if the last runs have all cut it short.
 	overtime = time.Second
-	// trustedGap is how far beyond the beginning of the last run that round believes the clock, which may not be set yet.
+	// trustedGap is how far that round believes the clock, which may not be set yet, beyond a reading of a minute ago or more.
 	trustedGap = 24 * time.Hour
 )
 
 // A lastRun is what a run of the planner knows of the one before it.
 type lastRun struct {
 	wasShort bool
-	began    time.Time // zero if that is not known
+	reading  time.Time // of the clock, a minute ago or more; zero if there is none
 }
 
 // noteRun counts this run as short in advance.
 func (p *Planner) noteRun() (last lastRun) {
 	p.cfg.Notes().Edit(func(n *lives.Notes) {
-		last = lastRun{wasShort: n.ShortRuns > 0 && !p.cfg.SimulatedClock, began: n.RunBegan}
+		if now := p.cfg.time(); now.Sub(n.NewReading).Abs() >= pruneEvery {
+			n.OldReading = n.NewReading
+			n.NewReading = now
+		}
+		last = lastRun{wasShort: n.ShortRuns > 0 && !p.cfg.SimulatedClock, reading: n.OldReading}
 		n.ShortRuns++
-		n.RunBegan = p.cfg.time()
 	})
 	return last
 }
@@ -48,8 +51,8 @@ func (j *janitor) present() time.Time {
 // catchUp is the round of retention that follows a short run. It does not give way to the planner, which may be behind
 // for all of each run.
 func (j *janitor) catchUp(run context.Context, last lastRun) error {
-	if !last.began.IsZero() {
-		j.trustedUntil = last.began.Add(trustedGap)
+	if !last.reading.IsZero() {
+		j.trustedUntil = last.reading.Add(trustedGap)
 		defer func() { j.trustedUntil = time.Time{} }()
 	}
 	if mustWait := j.cfg.Notes().Begin(lives.Retention, 0); mustWait {

@@ -78,10 +78,11 @@ func TestWrongClockAfterAShortLifeCostsNoHistory(t *testing.T) {
 		r.Stop()
 		clock.Set(10 * 365 * 24 * time.Hour)
 		r.Open()
-		r.Start()
-		time.Sleep(20 * time.Second)
-		if n := r.CountRecords("job"); n != 1 {
-			r.T.Errorf("%d records", n)
+		for life, want := range []int{1, 1, 1, 0} { // like a long life, short ones believe a clock after a minute
+			liveFor(r, 2*time.Second, 19*time.Second)
+			if n := r.CountRecords("job"); n != want {
+				r.T.Errorf("%d records after life %d", n, life)
+			}
 		}
 	})
 }
