@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/schedule/civil"
@@ -25,7 +26,7 @@ func EditedSchedule(old, text string, drop ...string) (schedule.Builder, error) 
 	if strings.Contains(text, "short=skip") { // the default leaves no trace in a rule
 		drop = append(slices.Clip(drop), "short")
 	}
-	return edited.Keeping(schedule.CronBuilder(old), drop)
+	return edited.Keeping(schedule.CronBuilder(old), drop, time.Now())
 }
 
 // CheckDrop refuses a name that is no option which EditedSchedule keeps.
