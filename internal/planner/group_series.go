@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -213,16 +214,23 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	return edit, err
 }
 
-// takesEndBack reports whether a timing leaves no gap after the due times that Until has last cut off: but for its own
-// end, it was last due when the group was. So a mistyped year forgives no debts, and a customer who returns later, or with
-// another plan, owes nothing from before.
+// takesEndBack reports whether a timing is the plan that Until has last cut off, and has missed no due time since. So a
+// mistyped year forgives no debts, and a customer who returns later, or with another plan, owes nothing from before.
 func (s GroupSeries) takesEndBack(schedules *schedule.Cache, t *store.Timing, now time.Time) bool {
 	lapse := store.NewestLapse(s.Record)
-	if lapse == nil || lapse.Through != s.Record.State.LastDue || t.FixedDelay > 0 {
+	if lapse == nil || lapse.Through != s.Record.State.LastDue {
 		return false
 	}
+	ended, errEnded := schedules.Get(lapse.Schedule, s.ID())
 	sched, err := schedules.Get(t.Schedule, s.ID())
-	return err == nil && sched.WouldBeLastDue(time.Unix(0, lapse.Through), now)
+	if errEnded != nil || err != nil || !sched.HasPlanOf(ended) {
+		return false
+	}
+	if t.FixedDelay > 0 {
+		return now.UnixNano() < cmp.Or(lapse.NextDue, lapse.Through+t.FixedDelay)
+	}
+	_, hasMissed := sched.Last(time.Unix(0, cmp.Or(lapse.NextDue, lapse.Through+1)), now)
+	return !hasMissed
 }
 
 // moveDuringPause moves a series from where its pause has stopped it, as that of a job moves. So a local time that was

@@ -24,21 +24,6 @@ func (s *Schedule) End() (end int64) {
 	return end
 }
 
-// WouldBeLastDue reports whether a time would be the schedule's last due time so far, if the schedule had no end.
-func (s *Schedule) WouldBeLastDue(due, now time.Time) bool {
-	specs := s.Specs()
-	for i := range specs {
-		specs[i].Until = time.Time{}
-		specs[i].LastDay = ""
-	}
-	endless, err := Compile(specs...)
-	if err != nil {
-		return false
-	}
-	last, _ := endless.Last(due, now)
-	return last.Equal(due)
-}
-
 // EndOf is End for a stored text. It compiles no expression, and returns 0 if it cannot read the text.
 func EndOf(text string) (end int64) {
 	if !strings.Contains(text, "until=") { // saves parsing most texts

@@ -15,6 +15,11 @@ func (s *Schedule) Continues(former *Schedule) bool {
 	})
 }
 
+// HasPlanOf reports whether s differs from former at most by its end, its zone, its excepted days and its jitter.
+func (s *Schedule) HasPlanOf(former *Schedule) bool {
+	return slices.EqualFunc(s.rules, former.rules, func(a, b rule) bool { return a.spec.plan() == b.spec.plan() })
+}
+
 // HasRhythmOf reports whether s differs from former at most by its start, its end, its zone, its excepted days and its jitter.
 func (s *Schedule) HasRhythmOf(former *Schedule) bool {
 	return slices.EqualFunc(s.rules, former.rules, func(a, b rule) bool { return a.spec.rhythm() == b.spec.rhythm() })

@@ -177,11 +177,13 @@ func TestOnlyAScheduleWithoutAGapTakesAnEndBack(t *testing.T) {
 		"the right end":      {[]chronos.Schedule{started.Until(rig.At("00:02:30"))}, 2},
 		"a second wrong end": {[]chronos.Schedule{started.Until(rig.At("00:00:10")), started}, 3},
 		"another time":       {[]chronos.Schedule{chronos.Cron("50 * * * * *")}, 0},
+		"a longer period":    {[]chronos.Schedule{chronos.Cron("*/3 * * * *")}, 0},
 		"a later start":      {[]chronos.Schedule{started.StartingAt(rig.At("00:04:00"))}, 0},
 		"a delay":            {[]chronos.Schedule{chronos.After(time.Minute)}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSubscriber(t, "a", func(r subscriber) {
+				r.set(started)
 				r.missBills()
 				r.set(started.Until(rig.At("00:00:59"))) // before its start, so the stored text has lost the interval
 				for _, edit := range c.edits {
@@ -191,6 +193,21 @@ func TestOnlyAScheduleWithoutAGapTakesAnEndBack(t *testing.T) {
 				r.wantRedriven(owedBills, max(c.owed-1, 0))
 			})
 		})
+	}
+}
+
+func TestMistypedUntilAfterAnEditOrADelay(t *testing.T) {
+	for _, plan := range []chronos.Schedule{chronos.After(time.Minute), chronos.Cron("10 * * * * *")} {
+		for undoneAt, want := range map[string]int{"00:02:05": 1, "00:02:35": 0} {
+			withSubscriber(t, "a", func(r subscriber) {
+				r.AdvanceTo("00:01:30")
+				r.set(plan)
+				r.set(plan.Until(rig.At("00:00:59")))
+				r.AdvanceTo(undoneAt)
+				r.set(plan)
+				r.wantRedriven(failedBills, want)
+			})
+		}
 	}
 }
 

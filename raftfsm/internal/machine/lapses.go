@@ -11,7 +11,7 @@ import (
 const lapsesMax = 8
 
 // noteLapse remembers the due times that an edit puts beyond the end of a group's schedule, so that they stay ended when
-// the customer returns.
+// the customer returns. Call it before the edit sets the timing and the next due time.
 func (e *entry) noteLapse(s series, c *command.ScheduleGroup) {
 	if !e.follows(untilEndsLaterRuns) {
 		return
@@ -20,7 +20,10 @@ func (e *entry) noteLapse(s series, c *command.ScheduleGroup) {
 	if c.TakesEndBack && len(g.Lapses) > 0 {
 		g.Lapses = g.Lapses[:len(g.Lapses)-1]
 	}
-	lapse := &store.Lapse{After: c.Timing.Until, Through: min(s.state.LastDue, e.now)} // a fast clock must not end later due times
+	lapse := &store.Lapse{
+		After: c.Timing.Until, Through: min(s.state.LastDue, e.now), // a fast clock must not end later due times
+		Schedule: g.Timing.Schedule, NextDue: s.state.NextDue,
+	}
 	if !isPast(lapse.After, lapse.Through) {
 		return
 	}

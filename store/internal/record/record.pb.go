@@ -2612,6 +2612,8 @@ type Lapse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         int64                  `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	Through       int64                  `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	Schedule      string                 `protobuf:"bytes,3,opt,name=schedule,proto3" json:"schedule,omitempty"`               // before that edit
+	NextDue       int64                  `protobuf:"varint,4,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"` // of that schedule; 0 = none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2656,6 +2658,20 @@ func (x *Lapse) GetAfter() int64 {
 func (x *Lapse) GetThrough() int64 {
 	if x != nil {
 		return x.Through
+	}
+	return 0
+}
+
+func (x *Lapse) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
+}
+
+func (x *Lapse) GetNextDue() int64 {
+	if x != nil {
+		return x.NextDue
 	}
 	return 0
 }
@@ -8741,10 +8757,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0efailure_streak\x18\x0f \x01(\x04R\rfailureStreak\x12$\n" +
 	"\x0ewaited_in_vain\x18\x10 \x01(\x03R\fwaitedInVain\x12D\n" +
 	"\x10earlier_holidays\x18\x14 \x03(\v2\x19.chronos.store.v1.HolidayR\x0fearlierHolidays\x12/\n" +
-	"\x06lapses\x18\x1e \x03(\v2\x17.chronos.store.v1.LapseR\x06lapses\"7\n" +
+	"\x06lapses\x18\x1e \x03(\v2\x17.chronos.store.v1.LapseR\x06lapses\"n\n" +
 	"\x05Lapse\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x03R\x05after\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x03R\athrough\"7\n" +
+	"\athrough\x18\x02 \x01(\x03R\athrough\x12\x1a\n" +
+	"\bschedule\x18\x03 \x01(\tR\bschedule\x12\x19\n" +
+	"\bnext_due\x18\x04 \x01(\x03R\anextDue\"7\n" +
 	"\aHoliday\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x18\n" +
 	"\athrough\x18\x02 \x01(\x03R\athrough\"q\n" +
