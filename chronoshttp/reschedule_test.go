@@ -148,7 +148,7 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			{"0 12 31 * *" + days, "0 9 31 * *; until=2040-01-01T00:00:00Z; short=skip", "", "0 9 31 * *; until=2040-01-01T00:00:00Z; except=12-31"},
 			{"0 12 31 * *" + days, "@every 1h", "", "@every 1h0m0s; until=2050-01-01; except=12-31"},
 			{"0 12 31 * *" + days, "@after 1h", "", refused},
-			{"0 12 31 * *" + days, "0 9 31 * *", "untill", refused},
+			{"0 12 31 * *" + days, "0 9 31 * *", "end", refused},
 			{"0 12 31 * *" + days, "0 9 31 * *" + days, "until", refused},
 			{"0 12 * * *" + quarterly, "0 9 * * *", "", "0 9 * * *" + quarterly},
 			{"0 12 1 * *; until=1999-01-01", "0 9 1 * *", "", "0 9 1 * *; until=1999-01-01"},

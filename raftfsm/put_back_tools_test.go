@@ -83,10 +83,13 @@ func (c copyTool) imitate(t *testing.T, from, to string, rng *rand.Rand, meanwhi
 func (c copyTool) imitateForFile(from, to string) error {
 	content, size, errFrom := sparse.Read(from)
 	old, oldSize, errTo := sparse.Read(to)
-	hasGone := errFrom != nil
 	isEqual := errTo == nil && oldSize == size && bytes.Equal(old, content)
 	switch {
-	case hasGone, isEqual && c.skipsEqual:
+	case errors.Is(errFrom, fs.ErrNotExist):
+		return nil
+	case errFrom != nil:
+		return errFrom
+	case isEqual && c.skipsEqual:
 		return nil
 	case c.inPlace:
 		return sparse.Write(to, content, size)

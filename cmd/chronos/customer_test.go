@@ -46,7 +46,7 @@ func TestScheduleKeepsTheZone(t *testing.T) {
 			}
 			w.says(exitDone, edit+" --payload-file - --drop until", "!kept", "!Warning")
 			w.says(exitDone, "schedules book --json --group ann", "!until")
-			w.says(exitUsage, edit+" --drop untill", "from, until")
+			w.says(exitUsage, edit+" --drop end", "from, until")
 			w.says(exitDone, "schedule book @daily --group anm", "had no schedule", "UTC")
 			w.says(exitDone, "unschedule book --group anm", "was: @daily")
 			w.says(exitFailed, "schedule boko @daily --group ann", "does not exist")

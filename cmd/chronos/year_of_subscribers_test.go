@@ -130,7 +130,7 @@ func (y *subscriptions) monthly(c *subscriber, d door) string {
 }
 
 func (y *subscriptions) startAt(c *subscriber, d door, start time.Time) {
-	interval := []time.Duration{14, 45, 365}[y.rnd.IntN(3)] * oneDay
+	interval := []time.Duration{14 * oneDay, 45 * oneDay, 365 * oneDay}[y.rnd.IntN(3)]
 	c.store(d, chronos.Every(interval).StartingAt(start), start, interval)
 }
 
