@@ -264,14 +264,17 @@ func TestShorterDelayDoesNotWaitForARedrive(t *testing.T) {
 // A retry works for the new schedule, so its failure is one of that schedule.
 func TestFailureThatHasPassedToANewSchedule(t *testing.T) {
 	job := chronos.Job{Misfire: chronos.MisfireAll, Retry: chronos.Retry{MaxAttempts: 2, Initial: 10 * time.Minute, NoJitter: true}}
-	for leavesAgain, want := range map[bool]int{false: 1, true: 0} {
+	for then, want := range map[string]int{"stays": 1, "reconnects": 0, "leaves": 0} {
 		inShop(t, job, rig.Fail, func(s shop) {
 			s.of("ada").schedule(hourly, "old")
 			s.AdvanceTo("01:05:00")
 			s.reconnect("new")
 			s.AdvanceTo("01:30:00")
-			if leavesAgain {
+			switch then {
+			case "reconnects":
 				s.reconnect("newer")
+			case "leaves":
+				s.Must(s.Unschedule(s.Ctx, "job", "ada"))
 			}
 			if found, err := s.Findings(s.Ctx); len(found) != want || err != nil {
 				s.T.Errorf("the findings are %+v, %v", found, err)

@@ -211,6 +211,20 @@ func TestMistypedUntilAfterAnEditOrADelay(t *testing.T) {
 	}
 }
 
+func TestCustomerOwesWhatAPauseSkipsAfterTheReturn(t *testing.T) {
+	withSubscriber(t, "a", func(r subscriber) {
+		r.AdvanceTo("00:00:30")
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.AdvanceTo("00:02:30")
+		r.endAt("00:00:59")
+		r.AdvanceTo("00:03:30")
+		r.set(eachMinute)
+		r.AdvanceTo("00:05:30")
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.wantRedriven(owedBills, 2)
+	})
+}
+
 func TestEditsOfAnEndedScheduleKeepEarlierEnds(t *testing.T) {
 	withSubscriber(t, "a", func(r subscriber) {
 		r.missBills()
