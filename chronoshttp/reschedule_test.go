@@ -169,7 +169,7 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			{"0 12 1 * *; until=2050-02-28T23:59:59Z", inAuckland + "0 9 1 * *", "", inAuckland + "0 9 1 * *; until=2050-02-28T10:59:59Z"},
 			{inAuckland + "0 20 1 * *; until=2050-03-01T11:00:00Z", "CRON_TZ=UTC 0 20 1 * *", "", "0 20 1 * *; until=2050-03-01T23:59:59Z"},
 			{"0 9,18 * * *; until=2050-03-01T15:30:00Z", "0 16 * * *", "", "0 16 * * *; until=2050-03-01T15:30:00Z"}, // the day has runs on both sides
-			{"@after 1h; until=2050-03-01T00:30:00Z", "0 0 * * *", "", "0 0 * * *; until=2050-03-01T00:30:00Z"}, // a delay has no days
+			{"@after 1h; until=2050-03-01T00:30:00Z", "0 0 * * *", "", "0 0 * * *; until=2050-03-01T00:30:00Z"},      // a delay has no days
 			{"0 12,18 1 * *; until=2050-03-01T11:59:59Z", "0 9,18 1 * *", "", "0 9,18 1 * *; until=2050-02-28T23:59:59Z"},
 			{"0 6,9 1 * *; until=2050-03-01T09:00:00Z", "0 6,12 1 * *", "", "0 6,12 1 * *; until=2050-03-01T23:59:59Z"},
 			{"0 9 1 * *; until=1999-03-01T09:30:00Z", "0 12 1 * *", "", "0 12 1 * *; until=1999-03-01T09:30:00Z"}, // the bill has been sent
