@@ -47,8 +47,8 @@ func lineUpRepairs(c story.Case, group string) {
 	begins := timeOf(c, story.Repair)
 	for was := range c.Runs() {
 		if was.Group() == group && isRepaired(c, was) {
-			was.Calls[0].Began = begins
-			begins += c.Takes
+			was.Calls[0].Began = begins.Truncate(time.Millisecond)
+			begins += c.Takes + story.Skew(story.DueID(group, was.Due()))
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (p *player) handle(ctx context.Context, s *chronos.Scheduler, life int, x c
 		index = len(run.Calls)
 		seen.Previous = j.notePrevious(x, previous)
 		run.Calls = append(run.Calls, seen)
-		c.takes += min(skew(name), c.takes)
+		c.takes += min(Skew(name), c.takes)
 		c.errors = run.countErrors()
 		c.isBroken = j.isBroken[""] || j.isBroken[x.Group]
 		c.isFirstRound = len(run.Redrives) == 0
@@ -48,8 +48,8 @@ func (p *player) handle(ctx context.Context, s *chronos.Scheduler, life int, x c
 	return err
 }
 
-// skew lengthens the calls of a run a little, so that no two runs act at the same instant.
-func skew(name RunID) time.Duration {
+// Skew lengthens the calls of a run a little, so that no two runs act at the same instant.
+func Skew(name RunID) time.Duration {
 	return time.Duration(crc32.ChecksumIEEE([]byte(name))) % time.Millisecond
 }
 
