@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -227,10 +228,14 @@ func (s GroupSeries) takesEndBack(schedules *schedule.Cache, t *store.Timing, no
 		return false
 	}
 	if t.FixedDelay > 0 {
-		return now.UnixNano() < cmp.Or(lapse.NextDue, lapse.Through+t.FixedDelay)
+		return now.UnixNano() < lapse.NextDue
 	}
-	_, hasMissed := sched.Last(time.Unix(0, cmp.Or(lapse.NextDue, lapse.Through+1)), now)
-	return !hasMissed
+	through := min(now.UnixNano(), cmp.Or(t.Until, math.MaxInt64))
+	hasMissed := func(plan *schedule.Schedule) bool {
+		_, found := plan.Last(time.Unix(0, lapse.NextDue), time.Unix(0, through))
+		return found
+	}
+	return !hasMissed(sched) && !hasMissed(ended) // another zone or an excepted day must not hide the gap
 }
 
 // moveDuringPause moves a series from where its pause has stopped it, as that of a job moves. So a local time that was

@@ -176,6 +176,7 @@ func TestOnlyAScheduleWithoutAGapTakesAnEndBack(t *testing.T) {
 		"the same plan":      {[]chronos.Schedule{started}, 3},
 		"the right end":      {[]chronos.Schedule{started.Until(rig.At("00:02:30"))}, 2},
 		"a second wrong end": {[]chronos.Schedule{started.Until(rig.At("00:00:10")), started}, 3},
+		"two corrections":    {[]chronos.Schedule{started.Until(rig.At("00:01:30")), started}, 3},
 		"another time":       {[]chronos.Schedule{chronos.Cron("50 * * * * *")}, 0},
 		"a longer period":    {[]chronos.Schedule{chronos.Cron("*/3 * * * *")}, 0},
 		"a later start":      {[]chronos.Schedule{started.StartingAt(rig.At("00:04:00"))}, 0},
@@ -209,6 +210,62 @@ func TestMistypedUntilAfterAnEditOrADelay(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestMistypedUntilAfterAnOutage(t *testing.T) {
+	rig.OnDisk(t, chronos.Options{Node: "n"}, func(n *rig.Node) {
+		r := subscriber{customers{n}, "a"}
+		r.MustPut(billing)
+		r.MustHandle(declineCard)
+		r.Start()
+		r.set(eachMinute)
+		r.AdvanceTo("00:01:30")
+		r.StopFor(2 * time.Minute)
+		r.endAt("00:00:59")
+		r.set(eachMinute)
+		r.wantRedriven(failedBills, 1)
+	})
+}
+
+func TestMistypedUntilWhileADelayWaitsForItsRun(t *testing.T) {
+	plan := chronos.After(time.Minute)
+	withSubscriber(t, "a", func(r subscriber) {
+		job := billing
+		job.Retry.MaxAttempts = 10
+		r.MustPut(job)
+		r.set(plan)
+		r.AdvanceTo("00:02:05")
+		r.set(plan.Until(rig.At("00:00:30")))
+		r.AdvanceTo("00:02:07")
+		r.set(plan)
+		r.AdvanceTo("00:02:50")
+		r.wantRedriven(failedBills, 1)
+	})
+}
+
+// The returning schedule alone has missed no due time.
+func TestLaterReturnWithOtherDaysRevivesNoBill(t *testing.T) {
+	daily := chronos.Cron("0 12 * * *")
+	for _, back := range []chronos.Schedule{chronos.Cron("CRON_TZ=Europe/Berlin 0 12 * * *"), daily.ExceptDays("2000-01-01..2000-01-02")} {
+		withSubscriber(t, "a", func(r subscriber) {
+			r.set(daily)
+			r.AdvanceTo("13:00:00")
+			r.set(daily.Until(rig.At("11:59:59")))
+			time.Sleep(40 * time.Hour)
+			r.set(back)
+			r.wantRedriven(failedBills, 0)
+		})
+	}
+}
+
+func TestLateCorrectionToAnotherPastEnd(t *testing.T) {
+	withSubscriber(t, "a", func(r subscriber) {
+		r.AdvanceTo("00:01:30")
+		r.endAt("00:00:59")
+		r.AdvanceTo("00:05:30")
+		r.endAt("00:01:59")
+		r.wantRedriven(failedBills, 1)
+	})
 }
 
 func TestCustomerOwesWhatAPauseSkipsAfterTheReturn(t *testing.T) {

@@ -17,12 +17,17 @@ func (e *entry) noteLapse(s series, c *command.ScheduleGroup) {
 		return
 	}
 	g := s.record
-	if c.TakesEndBack && len(g.Lapses) > 0 {
-		g.Lapses = g.Lapses[:len(g.Lapses)-1]
-	}
 	lapse := &store.Lapse{
 		After: c.Timing.Until, Through: min(s.state.LastDue, e.now), // a fast clock must not end later due times
 		Schedule: g.Timing.Schedule, NextDue: s.state.NextDue,
+	}
+	if lapse.NextDue <= e.now { // it is overdue, or a delay waits for the end of its run
+		lapse.NextDue = e.now + max(g.Timing.FixedDelay, 1)
+	}
+	if corrected := store.NewestLapse(g); c.TakesEndBack && corrected != nil {
+		g.Lapses = g.Lapses[:len(g.Lapses)-1]
+		lapse.Schedule = corrected.Schedule
+		lapse.NextDue = corrected.NextDue
 	}
 	if !isPast(lapse.After, lapse.Through) {
 		return

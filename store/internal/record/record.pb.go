@@ -2613,7 +2613,7 @@ type Lapse struct {
 	After         int64                  `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	Through       int64                  `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
 	Schedule      string                 `protobuf:"bytes,3,opt,name=schedule,proto3" json:"schedule,omitempty"`               // before that edit
-	NextDue       int64                  `protobuf:"varint,4,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"` // of that schedule; 0 = none
+	NextDue       int64                  `protobuf:"varint,4,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"` // that schedule is not due again before this time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
