@@ -341,6 +341,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if err := s.backups.Start(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	s.noteTimeOfBackup()
 	s.outcomes.start()
 	s.overdueJobs.Start()
 	s.findingsLog.Start()

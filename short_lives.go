@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"context"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/store"
@@ -12,14 +13,31 @@ func (s *Scheduler) notes() *lives.Notebook { return s.node.Notes() }
 // notePreviousLife completes the notes from the session of the previous process. Call it before this one replaces that.
 func (s *Scheduler) notePreviousLife() {
 	var previous *store.Session
+	var logTime int64
 	_ = s.viewStore(func(r *store.Reader) (err error) { // joining reports a state that cannot be read
+		logTime = r.Applied().GetLogTime()
 		previous, err = r.Session(s.options.Node)
 		return err
 	})
 	s.notes().NotePresent(previous.GetHandlers())
+	s.notes().Edit(func(n *lives.Notes) {
+		if n.NewReading.IsZero() && logTime != 0 { // without notes, the state vouches for the clock
+			n.NewReading = time.Unix(0, logTime)
+		}
+	})
 	if b := s.options.Backups; previous == nil && b != nil && b.Restore != nil {
 		s.notes().Edit(func(n *lives.Notes) { n.ShortRuns = 1 }) // without a volume, no process can tell the next
 	}
+}
+
+// noteTimeOfBackup lets a restored backup vouch for the clock, until the notes have a reading that is old enough.
+func (s *Scheduler) noteTimeOfBackup() {
+	restored := s.restored()
+	s.notes().Edit(func(n *lives.Notes) {
+		if restored != nil && n.OldReading.IsZero() {
+			n.NewReading = restored.Backup
+		}
+	})
 }
 
 // noteAbsent notes that this process lacks a handler. It reports whether so many have ended without it that this one need

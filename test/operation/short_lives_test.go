@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
@@ -66,6 +67,11 @@ func TestRetentionWaitsAfterALongLife(t *testing.T) {
 
 func TestWrongClockAfterAShortLifeCostsNoHistory(t *testing.T) {
 	t.Parallel()
+	t.Run("with notes", func(t *testing.T) { startWithWrongClock(t, false) })
+	t.Run("without", func(t *testing.T) { startWithWrongClock(t, true) })
+}
+
+func startWithWrongClock(t *testing.T, losesNotes bool) {
 	var options chronos.Options
 	clock := new(testhook.Clock)
 	testhook.Of(&options).Clock = clock
@@ -76,6 +82,9 @@ func TestWrongClockAfterAShortLifeCostsNoHistory(t *testing.T) {
 		r.Start()
 		time.Sleep(30 * time.Second)
 		r.Stop()
+		if losesNotes {
+			r.Must(os.Remove(filepath.Join(r.Opts.Dir, disk.NotesName)))
+		}
 		clock.Set(10 * 365 * 24 * time.Hour)
 		r.Open()
 		for life, want := range []int{1, 1, 1, 0} { // like a long life, short ones believe a clock after a minute
@@ -240,6 +249,26 @@ func TestShortLivesWithoutAVolumeLevelOff(t *testing.T) {
 		}
 		if names := s.shelf.allNames(); len(names) > mostFiles {
 			s.t.Errorf("%d files: %v", len(names), names)
+		}
+	})
+}
+
+func TestWrongClockWithoutAVolumeCostsNoHistory(t *testing.T) {
+	atSite(t, func(s *site) {
+		for life, ahead := range []time.Duration{0, 10 * 365 * 24 * time.Hour} {
+			clock := new(testhook.Clock)
+			clock.Set(ahead)
+			i := s.start(func(o *chronos.Options) { testhook.Of(o).Clock = clock })
+			s.must(i.Handle("h", rig.Fail))
+			s.must(errorOf(i.Put(s.t.Context(), chronos.Job{ID: "job", Handler: "h"})))
+			s.must(errorOf(i.Trigger(s.t.Context(), "job", chronos.TriggerRequest{})))
+			ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+			s.must(i.Run(ctx))
+			cancel()
+			if n, err := i.CountExecutions(s.t.Context(), chronos.Query{Job: "job"}); n != life+1 {
+				s.t.Errorf("life %d has %d records; %v", life, n, err)
+			}
+			s.must(i.Close())
 		}
 	})
 }
