@@ -202,7 +202,7 @@ func (s *Scheduler) reschedule(ctx context.Context, job, group, text string, pay
 		return "", err
 	}
 	former, err = s.schedulesOf(job).Edit(ctx, c, group, func(old string) (groupschedules.Request, error) {
-		builder, err := bridge.EditedSchedule(old, text, drop...)
+		builder, err := bridge.EditedScheduleOf(job, group, old, text, drop, s.now())
 		if err != nil {
 			return groupschedules.Request{}, invalid("schedule", "%v", err)
 		}

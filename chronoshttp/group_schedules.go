@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 var paramPayloads = param{name: "payloads", kind: "boolean", doc: "true: with payloads, if the program allows the caller to read those"}
@@ -132,7 +133,7 @@ type scheduleGroupJSON struct {
 // parse converts the body. path precedes the fields in errors.
 func (b scheduleGroupJSON) parse(path string) (g chronos.GroupSchedule[[]byte], err error) {
 	g.Group = b.Group
-	if g.Schedule, err = chronos.ParseSchedule(b.Schedule); err != nil {
+	if g.Schedule, err = chronos.ParseSchedule(b.Schedule); err != nil && !bridge.SuitsGroup(b.Schedule) {
 		return g, renameField(err, "Job.Schedule", path+"schedule")
 	}
 	g.Payload, err = payloadFrom(path+"payload", b.Payload, b.PayloadJSON, b.PayloadBase64)

@@ -46,6 +46,18 @@ func TestSchedulesOfGroupsWithAnyName(t *testing.T) {
 	})
 }
 
+func TestCustomerLeavesBeforeThePlanBegins(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "digest", Handler: "ok"})
+		start := epoch.Add(time.Hour)
+		plan := chronos.Every(time.Hour).StartingAt(start)
+		canceled := plan.Until(start.Add(-time.Second)).String()
+		equal(t, "next", r.schedule("ann", plan.String(), "").NextDue, start)
+		equal(t, "next after leaving", r.schedule("ann", canceled, "").NextDue, time.Time{})
+		r.call("POST", digestPath+":schedule-all", scheduleAllJSON{[]scheduleGroupJSON{{Group: "bob", Schedule: canceled}}}).want(http.StatusOK)
+	})
+}
+
 func TestWrongSchedulesOfGroups(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.get(digestPath + ":schedules").want(http.StatusNotFound)

@@ -38,24 +38,27 @@ func rescheduleGroup(c *call) error {
 	if err := bridge.CheckDrop(body.Drop); err != nil {
 		return invalid("drop", err.Error())
 	}
-	g, err := scheduleGroupJSON{body.Group, body.Schedule, body.Payload, body.PayloadJSON, body.PayloadBase64}.parse("")
+	if _, err := chronos.ParseSchedule(body.Schedule); err != nil { // a typed text that ends before its start is a mistake
+		return renameField(err, "Job.Schedule", "schedule")
+	}
+	payload, err := payloadFrom("payload", body.Payload, body.PayloadJSON, body.PayloadBase64)
 	if err != nil {
 		return err
 	}
 	mayRead := c.canRead(c.id)
 	former := ""
 	err = c.once(func() (err error) {
-		former, err = bridge.Of(c.sched()).Reschedule(c.ctx, c.id, g.Group, body.Schedule, g.Payload, body.Drop...)
+		former, err = bridge.Of(c.sched()).Reschedule(c.ctx, c.id, body.Group, body.Schedule, payload, body.Drop...)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	stored, err := c.sched().ScheduleOf(c.ctx, c.id, g.Group)
+	stored, err := c.sched().ScheduleOf(c.ctx, c.id, body.Group)
 	if err != nil && !errors.Is(err, chronos.ErrNotFound) { // somebody may have removed it since
 		return err
 	}
-	out := rescheduledJSON{Group: g.Group, NextDue: stored.NextDue}
+	out := rescheduledJSON{Group: body.Group, NextDue: stored.NextDue}
 	if mayRead {
 		out.Schedule = stored.Schedule.String()
 		out.InWords = stored.Schedule.Describe()
@@ -77,7 +80,7 @@ func (c *call) previewEdit(job, group, text string) (s chronos.Schedule, dropped
 		return s, nil, invalid("drop", err.Error())
 	}
 	old := stored.Schedule.String()
-	edited, err := bridge.EditedSchedule(old, text, drop...)
+	edited, err := bridge.EditedScheduleOf(job, group, old, text, drop, time.Now())
 	if err != nil {
 		return s, nil, invalid("schedule", err.Error())
 	}

@@ -172,6 +172,12 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			{"@after 1h; until=2050-03-01T00:30:00Z", "0 0 * * *", "", "0 0 * * *; until=2050-03-01T00:30:00Z"},      // a delay has no days
 			{"0 12,18 1 * *; until=2050-03-01T11:59:59Z", "0 9,18 1 * *", "", "0 9,18 1 * *; until=2050-02-28T23:59:59Z"},
 			{"0 6,9 1 * *; until=2050-03-01T09:00:00Z", "0 6,12 1 * *", "", "0 6,12 1 * *; until=2050-03-01T23:59:59Z"},
+			{"0 9 1 * *; until=2050-03-01T12:00:00Z", "0 9,18 1 * *", "", "0 9,18 1 * *; until=2050-03-01T12:00:00Z"}, // an added run is no moved one
+			{"0 18 1 * *; from=2050-03-01T12:00:00Z", "0 9,18 1 * *", "", "0 9,18 1 * *; from=2050-03-01T12:00:00Z"},
+			{"0 12 1 * *; until=2050-03-01T11:59:59Z", "0 9,12 1 * *", "", "0 9,12 1 * *; until=2050-02-28T23:59:59Z"},
+			{"0 9 1 * *; from=2050-03-01T12:00:00Z", "0 9,18 1 * *", "", "0 9,18 1 * *; from=2050-03-02T00:00:00Z"},
+			{"0 23 * * *; until=2000-01-01T22:59:59Z", inBerlin + "0 22 * * *", "", inBerlin + "0 22 * * *; until=1999-12-31T23:00:00Z"}, // that bill stays due
+			{"0 12 1 * *", "0 9 1 * *; from=2051-01-01; until=2050-01-01", "", refused},
 			{"0 9 1 * *; until=1999-03-01T09:30:00Z", "0 12 1 * *", "", "0 12 1 * *; until=1999-03-01T09:30:00Z"}, // the bill has been sent
 			{"0 12 1 * *", "0 9 1 * *; until=2050-03-01T11:59:59Z", "", "0 9 1 * *; until=2050-03-01T11:59:59Z"},
 		} {
@@ -187,6 +193,23 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			}
 			equal(t, "preview of "+c.text, decode[schedulePreviewJSON](preview.want(http.StatusOK)).Schedule, c.want)
 			equal(t, c.text, decode[rescheduledJSON](edit.want(http.StatusOK)).Schedule, c.want)
+		}
+	})
+}
+
+func TestRescheduleRevivesNoHashedBill(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "digest", Handler: "ok"})
+		for _, group := range []string{"ann", "bob", "cy", "dee"} {
+			for _, c := range [][2]string{{"H H 2 * *", "0 7 2 * *"}, {"0 7 2 * *", "H H 2 * *"}, {"0 4 2 * *", "H H 2 * *"}} {
+				end := r.schedule(group, c[0], "").NextDue.Add(-time.Second)
+				r.schedule(group, chronos.Cron(c[0]).Until(end).String(), "")
+				preview := r.call("POST", strings.Replace(previewOfAnn, "ann", group, 1), scheduleJSON{c[1]})
+				edit := r.call("POST", digestPath+":reschedule", rescheduleJSON{Group: group, Schedule: c[1]})
+				got := decode[rescheduledJSON](edit.want(http.StatusOK))
+				equal(t, "next of "+got.Schedule, got.NextDue, time.Time{})
+				equal(t, "preview", decode[schedulePreviewJSON](preview.want(http.StatusOK)).Schedule, got.Schedule)
+			}
 		}
 	})
 }

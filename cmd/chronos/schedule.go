@@ -132,7 +132,7 @@ func (a *api) scheduleOnOlderServer(ctx context.Context, req scheduleRequest) (d
 	case old == nil:
 		return a.createSchedule(ctx, req)
 	}
-	edited, err := bridge.EditedSchedule(old.Schedule, req.text, req.drop...)
+	edited, err := bridge.EditedScheduleOf(req.job, req.group, old.Schedule, req.text, req.drop, time.Now())
 	if err != nil {
 		return done, fmt.Errorf("the schedule %w", err)
 	}

@@ -8,12 +8,18 @@ import (
 
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/schedule/civil"
+	"github.com/chronos-go/chronos/store"
 )
 
-// EditedSchedule returns the schedule that a text means for a group whose schedule is old. It keeps the zone of old, and
+// EditedSchedule is EditedScheduleOf for older modules, which name no group.
+func EditedSchedule(old, text string) (schedule.Builder, error) {
+	return EditedScheduleOf("job", "group", old, text, nil, time.Now())
+}
+
+// EditedScheduleOf returns the schedule that a text means for a group whose schedule is old. It keeps the zone of old, and
 // the options that choose its days, unless the text has others or drop names them. The error says what cannot be kept.
 // The result carries the mistakes of the text itself.
-func EditedSchedule(old, text string, drop ...string) (schedule.Builder, error) {
+func EditedScheduleOf(job, group, old, text string, drop []string, now time.Time) (schedule.Builder, error) {
 	edited, err := inZoneOf(old, text)
 	if err != nil {
 		return edited, err
@@ -26,10 +32,16 @@ func EditedSchedule(old, text string, drop ...string) (schedule.Builder, error) 
 	if strings.Contains(text, "short=skip") { // the default leaves no trace in a rule
 		drop = append(slices.Clip(drop), "short")
 	}
-	return edited.Keeping(schedule.CronBuilder(old), drop, time.Now())
+	return edited.Keeping(schedule.CronBuilder(old), store.SeriesID(job, group), drop, now)
 }
 
-// CheckDrop refuses a name that is no option which EditedSchedule keeps.
+// SuitsGroup reports whether a text is a valid schedule for a group, which may end before its first due time.
+func SuitsGroup(text string) bool {
+	_, err := schedule.CronBuilder(text).AllowingEarlyEnd().Compile()
+	return err == nil
+}
+
+// CheckDrop refuses a name that is no option which EditedScheduleOf keeps.
 func CheckDrop(drop []string) error {
 	for _, name := range drop {
 		if !slices.Contains(schedule.KeptOptions(), name) {
@@ -39,7 +51,7 @@ func CheckDrop(drop []string) error {
 	return nil
 }
 
-// KeptOptions returns the options that EditedSchedule has added to a text.
+// KeptOptions returns the options that EditedScheduleOf has added to a text.
 func KeptOptions(text, edited string) []string {
 	return slices.DeleteFunc(DroppedOptions(edited, schedule.CronBuilder(text).String()), func(option string) bool {
 		name, _, _ := strings.Cut(option, "=")

@@ -58,7 +58,7 @@ func FuzzKeeping(f *testing.F) {
 		if err != nil || !old.HasEnd() || strings.Contains(strings.ToLower(text), "until") {
 			return
 		}
-		edited, err := CronBuilder(text).Keeping(CronBuilder(oldText), nil, time.Time{})
+		edited, err := CronBuilder(text).Keeping(CronBuilder(oldText), "job", nil, time.Time{})
 		if err != nil {
 			return
 		}

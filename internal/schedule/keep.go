@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // An operator who types a new time for a customer means to change nothing else. So the edit keeps the options that choose
@@ -20,8 +18,8 @@ var (
 func KeptOptions() []string { return slices.Concat(keptByAll, keptByCron) }
 
 // Keeping returns b with the KeptOptions of old, except for those that b has itself, and those named in leave. Where
-// it cannot keep one, it fails.
-func (b Builder) Keeping(old Builder, leave []string, now time.Time) (Builder, error) {
+// it cannot keep one, it fails. series is the ID from which H gets its value.
+func (b Builder) Keeping(old Builder, series string, leave []string, now time.Time) (Builder, error) {
 	if b.Err() != nil || old.err != nil {
 		return b, nil //nolint:nilerr // b carries its own error, and an edit repairs a text that cannot be read
 	}
@@ -40,7 +38,7 @@ func (b Builder) Keeping(old Builder, leave []string, now time.Time) (Builder, e
 		}
 	}
 	for i := range specs {
-		specs[i] = withBoundsOfSameDays(old.specs, b.specs[i], specs[i], now)
+		specs[i] = withBoundsOfSameDays(series, old.specs, b.specs[i], specs[i], now)
 	}
 	out := b.withSpecs(specs)
 	if _, err := Compile(For("any", out.AllowingEarlyEnd().specs)...); err != nil && compiles(b.specs...) {
@@ -83,70 +81,4 @@ func (o option) keep(old, edited []Spec) (string, error) {
 		}
 	}
 	return was[0], nil
-}
-
-// withBoundsOfSameDays moves a kept bound, if the edit moves a day's runs across it. A subscription that ends just before its
-// bill at 12:00 must not get one at 09:00. One that ends with its bill at 09:00 must get that at 12:00, unless it has had it.
-func withBoundsOfSameDays(old []Spec, typed, edited Spec, now time.Time) Spec {
-	if typed.Until.IsZero() && !edited.Until.IsZero() {
-		border, lastRun := movedBorder(old, edited, edited.Until.Add(time.Nanosecond))
-		if !border.IsZero() && (!border.After(edited.Until) || lastRun.After(now)) {
-			edited.Until = border.Add(-time.Second)
-		}
-	}
-	if typed.From.IsZero() && !edited.From.IsZero() {
-		if border, _ := movedBorder(old, edited, edited.From); !border.IsZero() {
-			edited.From = border
-		}
-	}
-	return edited
-}
-
-// movedBorder finds a day whose runs are all on one side of a border, and of which an edit moves one across. It returns the
-// beginning or the end of that day, which keeps them on their side, and the day's last run before the edit. Both are zero
-// if there is no such day. A new zone can move the runs of the day before or after, too.
-func movedBorder(old []Spec, edited Spec, border time.Time) (moved, lastRun time.Time) {
-	oldZone, errOld := loadZone(old[0].Zone)
-	zone, err := loadZone(edited.Zone)
-	if errOld != nil || err != nil {
-		return time.Time{}, time.Time{}
-	}
-	ofBorder, err := parseDate("until", border.In(oldZone).Format(time.DateOnly))
-	for date := ofBorder - 1; date <= ofBorder+1 && err == nil; date++ {
-		was := runsBetween(old, civil.DayStart(date, oldZone), civil.DayStart(date+1, oldZone))
-		if old[0].Kind == KindAt && was == nil && date == ofBorder { // AllowingEarlyEnd has kept no time of day
-			was = &runs{border, border}
-		}
-		begin := civil.DayStart(date, zone)
-		end := civil.DayStart(date+1, zone)
-		switch is := runsBetween([]Spec{edited}, begin, end); {
-		case was == nil || is == nil:
-		case !was.first.Before(border) && is.first.Before(border):
-			return time.Unix(begin, 0).UTC(), was.last
-		case was.last.Before(border) && !is.last.Before(border):
-			return time.Unix(end, 0).UTC(), was.last
-		}
-	}
-	return time.Time{}, time.Time{}
-}
-
-type runs struct{ first, last time.Time }
-
-// runsBetween returns the due times that rules would have between two Unix times without From and Until, nil if they have none.
-func runsBetween(specs []Spec, begin, end int64) *runs {
-	sched, err := NewBuilder(nil, specs...).With(func(s *Spec) {
-		s.From = time.Time{}
-		s.Until = time.Time{}
-		s.FirstDay = ""
-		s.LastDay = ""
-	}).OfJob("any").Compile()
-	if err != nil || sched.Is(KindAfter) {
-		return nil
-	}
-	last, found := sched.Last(time.Unix(begin, 0), time.Unix(end, -1))
-	if !found {
-		return nil
-	}
-	first, _ := sched.Next(time.Unix(begin, -1))
-	return &runs{first, last}
 }
