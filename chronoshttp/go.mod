@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270103111217-e4c97d6ce5c9
+require github.com/chronos-go/chronos v0.0.0-20270103130809-a42a0d8a84f6
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
