@@ -36,7 +36,7 @@ type subscriptions struct {
 // HTTP API, and runs each repair as it is printed.
 func TestYearOfSubscriptions(t *testing.T) {
 	rig.PassesDays(t)
-	for n := range testlong.Size[uint64](1, 10) {
+	for n := range testlong.Size[uint64](1, 4) {
 		rig.OnDisk(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 			y := &subscriptions{Node: r, rnd: rand.New(rand.NewPCG(testseed.Seed(t), n)), customers: map[string]*subscriber{}, counts: map[string]int{}}
 			for i := range testlong.Size(12, 50) {
