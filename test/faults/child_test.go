@@ -292,11 +292,12 @@ func (c *child) bringToRest() error {
 			})
 		}
 	}
+	paused := time.Now()
 	for {
 		open := ""
-		for j, err := range c.scheduler.Jobs(ctx, nil) {
+		for j, err := range c.scheduler.Jobs(context.WithoutCancel(ctx), nil) { // the list of an error must be whole
 			if err != nil {
-				return fmt.Errorf("unfinished after %v: %s (%w)", settleLimit, open, err)
+				return err
 			}
 			if n := j.State.Unfinished + j.State.Buffered; n > 0 {
 				open += fmt.Sprintf("%s has %d, ", j.ID, n)
@@ -307,10 +308,23 @@ func (c *child) bringToRest() error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("unfinished after %v: %s", settleLimit, open)
+			return fmt.Errorf("unfinished after %v, %v after the pause: %s%s", settleLimit, time.Since(paused), open, c.whyUnfinished())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
+}
+
+// whyUnfinished tells an execution that is stuck from one that waits for its time.
+func (c *child) whyUnfinished() (text string) {
+	for _, stage := range []chronos.Stage{chronos.StageWaiting, chronos.StageRunning, chronos.StageRetrying} {
+		for x, err := range c.scheduler.Executions(context.Background(), chronos.Query{Stage: stage, Limit: 10}) {
+			if err != nil {
+				return text + err.Error()
+			}
+			text += fmt.Sprintf("\n%s %s: %s for %q, attempt %d, ready in %v: %s", x.Job, x.ID, x.Stage, x.Waiting, x.Attempt, time.Until(x.ReadyAt), x.Error)
+		}
+	}
+	return text
 }
 
 // handle is the handler of all jobs. It writes the start and the end of each attempt to the
