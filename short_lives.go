@@ -10,7 +10,7 @@ import (
 
 func (s *Scheduler) notes() *lives.Notebook { return s.node.Notes() }
 
-// notePreviousLife completes the notes from the session of the previous process. Call it before this one replaces that.
+// notePreviousLife completes the notes from what the previous process has stored. Call it before this one replaces that.
 func (s *Scheduler) notePreviousLife() {
 	var previous *store.Session
 	var logTime int64
@@ -21,7 +21,7 @@ func (s *Scheduler) notePreviousLife() {
 	})
 	s.notes().NotePresent(previous.GetHandlers())
 	s.notes().Edit(func(n *lives.Notes) {
-		if n.NewReading.IsZero() && logTime != 0 { // without notes, the state vouches for the clock
+		if n.NewReading.IsZero() && logTime != 0 { // retention needs an earlier time, to notice a clock that has jumped ahead
 			n.NewReading = time.Unix(0, logTime)
 		}
 	})
@@ -30,7 +30,7 @@ func (s *Scheduler) notePreviousLife() {
 	}
 }
 
-// noteTimeOfBackup lets a restored backup vouch for the clock, until the notes have a reading that is old enough.
+// noteTimeOfBackup gives retention the time of a restored backup to check the clock against, unless the notes have one.
 func (s *Scheduler) noteTimeOfBackup() {
 	restored := s.restored()
 	s.notes().Edit(func(n *lives.Notes) {

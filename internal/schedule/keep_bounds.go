@@ -17,7 +17,7 @@ func withBoundsOfSameDays(series string, old []Spec, typed, edited Spec, now tim
 		case day.movesBack:
 			edited.Until = day.begin.Add(-time.Second)
 			if eve := runsBetween(old, day.begin, day.was.first); eve != nil && !eve.last.After(now) {
-				edited.Until = eve.last // the day has begun earlier in the new zone, and that run has been due
+				edited.Until = eve.last // the new zone's day begins before the old zone's previous run, whose bill must stay due
 			}
 		case day.was.last.After(now) && !day.is.outnumber(day.was):
 			edited.Until = day.end.Add(-time.Second)
@@ -38,8 +38,8 @@ func withBoundsOfSameDays(series string, old []Spec, typed, edited Spec, now tim
 // A crossing is a day whose runs are all on one side of a border, and of which an edit puts one on the other side.
 type crossing struct {
 	begin, end time.Time // in the new zone
-	was, is    *runs
-	movesBack  bool
+	was, is    *runs     // before and after the edit
+	movesBack  bool      // a run moves from after the border to before it; otherwise the other way
 }
 
 // crossingOf returns nil if there is no such day. A new zone can move the runs of the day before or after the border, too.
@@ -69,15 +69,16 @@ func crossingOf(old []Spec, edited Spec, border time.Time) *crossing {
 	return nil
 }
 
+// runs are the due times of a schedule from first to last.
 type runs struct {
 	first, last time.Time
 	of          *Schedule // needed only if first is before last
 }
 
-// outnumber reports whether r has more runs than other. A bound must not make way for a run that an edit adds.
+// outnumber reports whether r has more runs than other. A bound moves for a run that is moved, not for one that is added.
 func (r *runs) outnumber(other *runs) bool {
 	at, otherAt := r.first, other.first
-	for range 24 * 60 * 60 { // the most that a cron expression has in a day
+	for range 24 * 60 * 60 { // the most that a cron expression has in a day; beyond that, the bound stays
 		if !at.Before(r.last) {
 			return false
 		}

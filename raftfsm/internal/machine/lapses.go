@@ -21,7 +21,8 @@ func (e *entry) noteLapse(s series, c *command.ScheduleGroup) {
 		After: c.Timing.Until, Through: min(s.state.LastDue, e.now), // a fast clock must not end later due times
 		Schedule: g.Timing.Schedule, NextDue: s.state.NextDue,
 	}
-	if lapse.NextDue <= e.now { // it is overdue, or a delay waits for the end of its run
+	// The time to take the end back counts from this edit, also if the next run is overdue, or has no time yet.
+	if lapse.NextDue <= e.now {
 		lapse.NextDue = e.now + max(g.Timing.FixedDelay, 1)
 	}
 	if corrected := store.NewestLapse(g); c.TakesEndBack && corrected != nil {
