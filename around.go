@@ -99,6 +99,9 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result, verdict ag
 		out.Err = nil
 		out.Error = ""
 	}
+	if verdict.Expired {
+		out.Reason = ReasonExpired
+	}
 	return out
 }
 

@@ -58,7 +58,7 @@ type Execution struct {
 	// see it. Use it instead of comparing Attempt with Retry.MaxAttempts, which counts only the failures since the
 	// last Redrive or Sleep. An edit of Job.Retry applies from the next attempt on.
 	//
-	// With Retry.MaxElapsed, it is a prediction: it is set if the next delay would already end too late.
+	// With Retry.MaxElapsed or Job.Expires, it is a prediction: it is set if the next delay would already end too late.
 	// RetryAfter with a shorter delay can still get a retry, and a slow attempt can be the last although
 	// LastAttempt is false.
 	LastAttempt bool
@@ -161,8 +161,8 @@ const (
 	StatusPending    Status = "pending"    // committed; waits for its due time, for capacity, or for a retry
 	StatusRunning    Status = "running"    // has a slot on a node, and is due
 	StatusSucceeded  Status = "succeeded"  // the handler returned nil, even after Cancel or Job.Timeout, or the webhook was accepted
-	StatusFailed     Status = "failed"     // after all retries, or when Retry.MaxElapsed has passed
-	StatusCanceled   Status = "canceled"   // by a caller, the overlap policy, TriggerRequest.Replace or Delete
+	StatusFailed     Status = "failed"     // after all retries, or when Retry.MaxElapsed or Job.Expires allows no more
+	StatusCanceled   Status = "canceled"   // by a caller, the overlap policy, TriggerRequest.Replace, Delete or Job.Expires
 	StatusTerminated Status = "terminated" // ended in the ledger while it ran; its result is refused
 	StatusTimedOut   Status = "timed_out"  // the last attempt exceeded Job.Timeout
 	StatusLost       Status = "lost"       // interrupted by a crash, a shutdown, a lost leader or a restore, and not repeated
@@ -179,6 +179,7 @@ const (
 	ReasonNone       Reason = ""
 	ReasonOverlap    Reason = "overlap"
 	ReasonDeadline   Reason = "deadline"     // Job.StartDeadline, or Retry.MaxElapsed has passed during a wait
+	ReasonExpired    Reason = "expired"      // Job.Expires allowed no further attempt
 	ReasonPaused     Reason = "paused"       // due while the job was paused
 	ReasonWindow     Reason = "window"       // older than Job.CatchUpWindow
 	ReasonCatchUp    Reason = "catch_up"     // the misfire policy chose other due times
@@ -239,7 +240,7 @@ var (
 		store.Status_STATUS_MISSED: StatusMissed, store.Status_STATUS_DROPPED: StatusDropped,
 	}
 	reasonNames = map[store.Reason]Reason{
-		store.Reason_REASON_REPLACED: ReasonReplaced, store.Reason_REASON_POSTPONED: ReasonPostponed,
+		store.Reason_REASON_REPLACED: ReasonReplaced, store.Reason_REASON_POSTPONED: ReasonPostponed, store.Reason_REASON_EXPIRED: ReasonExpired,
 		store.Reason_REASON_OVERLAP: ReasonOverlap, store.Reason_REASON_DEADLINE: ReasonDeadline,
 		store.Reason_REASON_PAUSED: ReasonPaused, store.Reason_REASON_WINDOW: ReasonWindow,
 		store.Reason_REASON_CATCH_UP: ReasonCatchUp, store.Reason_REASON_CATCH_UP_MAX: ReasonCatchUpMax,
@@ -383,6 +384,7 @@ func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedE
 
 // Redrive gives an execution that ended without success a new round of attempts, under the same
 // ID. It continues from the execution's checkpoint, if there is one (Checkpoint), or after its finished steps (Step).
+// Job.Expires does not apply to it any more.
 //
 // If the execution was triggered with a payload, Redrive uses that payload again. While the job is busy, Redrive
 // returns ErrConflict for an execution that has run, unless the overlap policy allows or queues it.

@@ -69,11 +69,20 @@ type Job struct {
 	CatchUpMax int
 	// CatchUpWindow is the age above which missed due times are not run late. Default: no
 	// limit, but 24 hours for MisfireAll. Like Misfire, it does not apply to a schedule of At or After, or to a
-	// delayed item. These run however late they are, unless the job has a StartDeadline.
+	// delayed item. These run however late they are, unless the job has StartDeadline or Expires.
 	CatchUpWindow time.Duration
 	// StartDeadline is how long after its due time and jitter the first attempt of an execution may start. An execution
 	// that cannot start by then is missed. Default: no limit.
 	StartDeadline time.Duration
+	// Expires is for work that does harm if it is late. No attempt starts later than this after an item's At, or else
+	// after the due time or the call of Trigger: no first attempt, no retry, no repeat after a crash, and none after a
+	// Sleep. A running attempt goes on. An edit also applies to waiting work. Redrive and Backfill ignore the limit.
+	// Default: no limit. At least 1 ms.
+	//
+	// Expired work ends with [ReasonExpired], and keeps no newer work from running. It is missed if it never began, and
+	// canceled if a crash or a stop has only interrupted it. It has failed if an attempt has failed, asked to be called
+	// later or saved progress, or if the interrupted run is owed.
+	Expires time.Duration
 	// Retry says how failed attempts are repeated. Default: they are not.
 	Retry Retry
 	// Delivery says what happens to an attempt whose process died. Default AtLeastOnce.
@@ -205,7 +214,7 @@ const (
 // Misfire says which due times run late after an outage. A due time is missed if it passes by more than a second, plus
 // its jitter, while no node can run it. The ledger records each missed due time, whether it runs or not.
 //
-// The jitter of a late execution counts from the end of the outage, unless the job has a StartDeadline. If an outage
+// The jitter of a late execution counts from the end of the outage, unless the job has StartDeadline or Expires. If an outage
 // interrupts a burst, the policy applies only to the due times that have no record yet.
 type Misfire string
 

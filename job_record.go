@@ -53,7 +53,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		Schedule: timing.Schedule, FixedDelay: timing.FixedDelay, Until: timing.Until,
 		Handler: j.Handler, Payload: j.Payload, Description: j.Description,
 		Labels: labelRecords(j.Labels), Overlap: overlap, Misfire: misfire, Delivery: delivery,
-		CatchUpWindow: int64(j.CatchUpWindow), StartDeadline: int64(j.StartDeadline), Timeout: int64(j.Timeout),
+		CatchUpWindow: int64(j.CatchUpWindow), StartDeadline: int64(j.StartDeadline), Expires: int64(j.Expires), Timeout: int64(j.Timeout),
 		Priority: int32(j.Priority), MaxRuns: int64(j.MaxRuns), RemoveAfter: j.RemoveAfter,
 		PauseOnFailure: j.PauseOnFailure, SucceedWithin: int64(j.SucceedWithin), KeepAge: int64(j.Retention.Age), KeepCount: int64(j.Retention.Count), KeepVersions: int64(j.Retention.Versions),
 		Retry:      j.Retry.record(),
@@ -174,7 +174,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		ID: id, Schedule: s.scheduleFrom(id, text), Handler: def.Handler, Payload: def.Payload, Description: def.Description,
 		Labels: labelsFrom(def.Labels), Overlap: overlapNames[def.Overlap], BufferMax: int(def.BufferMax),
 		Misfire: misfireNames[def.Misfire], CatchUpMax: int(def.CatchUpMax), CatchUpWindow: time.Duration(def.CatchUpWindow),
-		StartDeadline: time.Duration(def.StartDeadline), Delivery: deliveryNames[def.Delivery],
+		StartDeadline: time.Duration(def.StartDeadline), Expires: time.Duration(def.Expires), Delivery: deliveryNames[def.Delivery],
 		Timeout: time.Duration(def.Timeout), Priority: int(def.Priority), MaxRuns: int(def.MaxRuns),
 		RemoveAfter: def.RemoveAfter, PauseOnFailure: def.PauseOnFailure, SucceedWithin: time.Duration(def.SucceedWithin),
 		Retention:          Retention{Age: time.Duration(def.KeepAge), Count: int(def.KeepCount), Versions: int(def.KeepVersions)},
@@ -274,6 +274,8 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 func (j *Job) needs() commit.Need {
 	p := j.Placement
 	switch {
+	case j.Expires != 0:
+		return commit.Need{Level: raftfsm.Level9, Field: "Job.Expires"}
 	case j.Concurrency.RatePerGroup != 0:
 		return commit.Need{Level: raftfsm.Level7, Field: "Job.Concurrency.RatePerGroup"}
 	case j.Parallel != 0:

@@ -41,6 +41,7 @@ var jobFields = map[string]jobField{
 	"CatchUpMax":            {set: func(j *Job) { j.CatchUpMax = 7 }, with: func(j *Job) { j.Misfire = MisfireAll }},
 	"CatchUpWindow":         {set: func(j *Job) { j.CatchUpWindow = time.Hour }},
 	"StartDeadline":         {set: func(j *Job) { j.StartDeadline = time.Hour }},
+	"Expires":               {set: func(j *Job) { j.Expires = time.Hour }, level: raftfsm.Level9},
 	"Retry.MaxAttempts":     {set: func(j *Job) { j.Retry.MaxAttempts = 7 }},
 	"Retry.Initial":         {set: func(j *Job) { j.Retry.Initial = time.Minute }},
 	"Retry.Multiplier":      {set: func(j *Job) { j.Retry.Multiplier = 3 }},

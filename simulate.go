@@ -132,7 +132,7 @@ type ClockShift struct {
 // these jobs are in the list. Simulate counts such an end as a due time.
 //
 // It assumes that a scheduler with free capacity is always running, and that every execution
-// succeeds. It ignores Job.Misfire, StartDeadline, Retry, Concurrency.Limit and the number of nodes.
+// succeeds. It ignores Job.Misfire, StartDeadline, Expires, Retry, Concurrency.Limit and the number of nodes.
 // It applies Job.Parallel only to items without a group, and as on one node.
 //
 // A Job does not contain the schedules of its groups. Cut names such a job, and [Scheduler.Simulate] counts them.

@@ -294,15 +294,26 @@ func (j *Job) checkNumbers() error {
 		v     time.Duration
 	}{
 		{"Job.CatchUpWindow", j.CatchUpWindow}, {"Job.StartDeadline", j.StartDeadline}, {"Job.Timeout", j.Timeout},
-		{"Job.SucceedWithin", j.SucceedWithin},
+		{"Job.SucceedWithin", j.SucceedWithin}, {"Job.Expires", j.Expires},
 		{"Job.Retry.Initial", j.Retry.Initial}, {"Job.Retry.Max", j.Retry.Max}, {"Job.Retry.MaxElapsed", j.Retry.MaxElapsed},
 	} {
-		if d.v < 0 {
-			return invalid(d.field, "%v is negative", d.v)
+		if err := checkDuration(d.field, d.v); err != nil {
+			return err
 		}
-		if d.v > maxDuration {
-			return invalid(d.field, "%v is above %v", d.v, maxDuration)
-		}
+	}
+	if j.Expires > 0 && j.Expires < time.Millisecond {
+		return invalid("Job.Expires", "%v is below 1ms, so nothing would run; give the number a unit, as in 5 * time.Minute", j.Expires)
+	}
+	return nil
+}
+
+// checkDuration refuses a duration that is out of range.
+func checkDuration(field string, d time.Duration) error {
+	if d < 0 {
+		return invalid(field, "%v is negative", d)
+	}
+	if d > maxDuration {
+		return invalid(field, "%v is above %v", d, maxDuration)
 	}
 	return nil
 }

@@ -419,6 +419,7 @@ var reasons = map[chronos.Reason]string{
 	chronos.ReasonOverlap:    "another execution of the job came (Job.Overlap)",
 	chronos.ReasonDeadline:   "it could not start in time (Job.StartDeadline, Retry.MaxElapsed)",
 	chronos.ReasonPaused:     "the job was paused then",
+	chronos.ReasonExpired:    "Job.Expires allowed no further attempt",
 	chronos.ReasonWindow:     "nobody could fire it in time, and it is older than Job.CatchUpWindow",
 	chronos.ReasonCatchUp:    "nobody could fire it in time, and Job.Misfire chose others, or none",
 	chronos.ReasonCatchUpMax: "nobody could fire it in time, and Job.CatchUpMax others were made up for",

@@ -104,7 +104,7 @@ func jobFields(j *chronos.Job, content *payload) fields {
 		"parallel":     integer(&j.Parallel),
 		"buffer_max":   integer(&j.BufferMax),
 		"misfire":      oneOf(&j.Misfire, chronos.MisfireLatest, chronos.MisfireEarliest, chronos.MisfireAll, chronos.MisfireSkip),
-		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline),
+		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline), "expires": duration(&j.Expires),
 		"retry": retry(&j.Retry), "delivery": oneOf(&j.Delivery, chronos.AtLeastOnce, chronos.AtMostOnce), "timeout": duration(&j.Timeout),
 		"placement": placement(&j.Placement), "follow": follow(&j.Follow), "concurrency": concurrency(&j.Concurrency), "priority": integer(&j.Priority),
 		"max_runs": integer(&j.MaxRuns), "remove_after": boolean(&j.RemoveAfter), "pause_on_failure": boolean(&j.PauseOnFailure),

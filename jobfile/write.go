@@ -68,6 +68,7 @@ type jobJSON struct {
 	CatchUpMax     int               `json:"catch_up_max,omitempty"`
 	CatchUpWindow  durationJSON      `json:"catch_up_window,omitzero"`
 	StartDeadline  durationJSON      `json:"start_deadline,omitzero"`
+	Expires        durationJSON      `json:"expires,omitzero"`
 	Retry          retryJSON         `json:"retry,omitzero"`
 	Delivery       chronos.Delivery  `json:"delivery,omitempty"`
 	Timeout        durationJSON      `json:"timeout,omitzero"`
@@ -160,7 +161,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	out := jobJSON{
 		ID: j.ID, Description: j.Description, Schedule: string(text), Handler: j.Handler, Labels: j.Labels, Note: j.Note,
 		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, Parallel: j.Parallel, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
-		CatchUpWindow: durationJSON(j.CatchUpWindow), StartDeadline: durationJSON(j.StartDeadline), Timeout: durationJSON(j.Timeout), SucceedWithin: durationJSON(j.SucceedWithin),
+		CatchUpWindow: durationJSON(j.CatchUpWindow), StartDeadline: durationJSON(j.StartDeadline), Expires: durationJSON(j.Expires), Timeout: durationJSON(j.Timeout), SucceedWithin: durationJSON(j.SucceedWithin),
 		Retry: retryJSON{
 			MaxAttempts: j.Retry.MaxAttempts, Initial: durationJSON(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,

@@ -193,17 +193,17 @@ func newLoadable(key []byte) Message {
 		return &BackupClaims{}
 	case string(key) == keyCarriedOn:
 		return &record.CarriedOn{}
-	case prefix == prefixDue && isJobDueKey(key):
+	case prefix == prefixDue && isLoadableDueKey(key):
 		return &Reference{}
 	}
 	return nil
 }
 
-// isJobDueKey reports whether a key of the due index is about a job as a whole: its next due time,
-// the end of its pause, or its first waiting trigger.
-func isJobDueKey(key []byte) bool {
+// isLoadableDueKey reports whether a key of the due index is about a job as a whole: its next due time,
+// the end of its pause, or its first waiting trigger. The expiry of such a trigger counts, too.
+func isLoadableDueKey(key []byte) bool {
 	e, err := parseDueKey(key)
-	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger)
+	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger || e.Kind == DueExpiry)
 }
 
 // isSkippedByLoad reports whether a record stays behind when a backup is loaded into a new scheduler,

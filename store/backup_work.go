@@ -124,7 +124,7 @@ func (r *Reader) checkWorkEntry(key []byte) error {
 		keyErr = err
 	case prefixDue:
 		d, err := parseDueKey(key)
-		if err == nil && d.Kind != DueReady && d.Kind != DueDeadline {
+		if err == nil && d.Kind != DueReady && d.Kind != DueDeadline && d.Kind != DueExpiry {
 			return nil
 		}
 		job = d.Job

@@ -80,6 +80,8 @@ const (
 	DueResume  DueKind = 4 // the end of a pause
 	DueRate    DueKind = 5 // a concurrency key may start another attempt: Exec is the key, and Job is empty
 	DueTrigger DueKind = 6 // the first trigger of a job that waits for its time
+	// From feature level 9 on.
+	DueExpiry DueKind = 7 // a waiting execution expires
 )
 
 var errKey = errors.New("malformed key")

@@ -258,6 +258,7 @@ const (
 	Reason_REASON_POSTPONED    = record.Reason_REASON_POSTPONED
 	Reason_REASON_MAX_LOST     = record.Reason_REASON_MAX_LOST
 	Reason_REASON_DEPTH        = record.Reason_REASON_DEPTH
+	Reason_REASON_EXPIRED      = record.Reason_REASON_EXPIRED
 	Reason_REASON_MAX_RUNS     = record.Reason_REASON_MAX_RUNS
 )
 

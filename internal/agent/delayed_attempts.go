@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"time"
+
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -53,6 +55,9 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 // isTooLate reports whether an attempt is past its deadline, and the state machine ends its execution if it comes back.
 // At an older feature level it would be assigned again, so it starts late.
 func (a *Agent) isTooLate(state *attemptState) bool {
+	if a.expiresWithin(state, 0) {
+		return true
+	}
 	if state.startBy == 0 || a.cfg.Now().UnixNano() <= state.startBy || !a.opened.Load() {
 		return false
 	}
@@ -60,6 +65,11 @@ func (a *Agent) isTooLate(state *attemptState) bool {
 		return a.node.Level() >= raftfsm.Level7
 	}
 	return a.node.Level() >= raftfsm.Level5
+}
+
+// expiresWithin reports whether Job.Expires lets no attempt of an execution start after a delay.
+func (a *Agent) expiresWithin(state *attemptState, delay time.Duration) bool {
+	return state.expiry != 0 && delay > timeOf(state.expiry).Sub(a.cfg.Now())
 }
 
 // delaysStarts reports whether due attempts have to wait: while this node's state lags the leader's, and while

@@ -49,6 +49,7 @@ type attemptState struct {
 	failedOn    []string // the nodes on which earlier attempts have failed
 	interrupted int      // how many attempts in a row a stop or a crash has ended before this attempt
 	startBy     int64    // see deadlineOf
+	expiry      int64    // see store.ExpiryOf
 	lane        uint32   // in which it has waited for a node
 	jobBytes    int      // of the job's payload
 	trace       *store.Trace

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// An execution that is lost, or whose retry deadline passes, fails without an attempt whose node could report it.
+// An execution that is lost, or whose retry deadline or expiry passes, fails without an attempt whose node could report it.
 // The leader does so instead.
 
 const (
@@ -38,7 +38,8 @@ func failedUnseen(x *store.Execution) bool {
 	case store.Status_STATUS_LOST:
 		return x.Reason != store.Reason_REASON_SHUTDOWN
 	case store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT:
-		return x.Reason == store.Reason_REASON_DEADLINE
+		expiredInWait := x.Reason == store.Reason_REASON_EXPIRED && x.Node == ""
+		return x.Reason == store.Reason_REASON_DEADLINE || expiredInWait
 	}
 	return false
 }

@@ -20,13 +20,14 @@ func (a *Agent) IsLast(at *dispatch.Attempt) bool {
 	limit := time.Duration(state.retry.GetMaxElapsed())
 	noAttemptsLeft := state.failures+1 >= int(state.retry.GetMaxAttempts())
 	noTimeLeft := limit > 0 && state.delay > limit-elapsed
-	return noAttemptsLeft || noTimeLeft
+	return noAttemptsLeft || noTimeLeft || a.expiresWithin(state, state.delay)
 }
 
 // Verdict is what this node knows about the consequences of an attempt before it reports the attempt.
 type Verdict struct {
 	Final   bool  // the execution ends as a failure
-	TooLate error // the failure of an attempt that postpones its execution beyond Retry.MaxElapsed
+	Expired bool  // it does so because of Job.Expires
+	TooLate error // the failure of an attempt that postpones its execution beyond Retry.MaxElapsed or Job.Expires
 
 	finish *raftfsm.Finish // the report of a failed attempt, on which the verdict rests
 }
@@ -58,12 +59,20 @@ func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
 	}
 	a.declineIfUndecodable(finish, res)
 	forecast := a.forecast(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
-	verdict := Verdict{Final: forecast.Fails, finish: finish}
+	verdict := Verdict{Final: forecast.Fails, Expired: forecast.Fails && forecast.Expires, finish: finish}
 	if forecast.Fails {
 		finish.Declined = false // a node that joins now must not undo the verdict
 	}
 	if forecast.PostponesTooFar {
-		verdict.TooLate = fmt.Errorf("chronos: Retry.MaxElapsed allows no further attempt: the handler asked to run again after %v", res.RetryAfter)
+		limit := "Retry.MaxElapsed"
+		if forecast.Expires {
+			limit = "Job.Expires"
+		}
+		delay := res.RetryAfter
+		if finish.Sleep {
+			delay = time.Duration(finish.RetryAt - finish.Ended).Round(time.Second)
+		}
+		verdict.TooLate = fmt.Errorf("chronos: %s allows no further attempt: the handler asked to run again after %v", limit, delay)
 		finish.Error = verdict.TooLate.Error()
 	}
 	return verdict

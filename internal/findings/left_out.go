@@ -65,6 +65,7 @@ var whyLeftOut = map[store.Reason]string{
 	store.Reason_REASON_OVERLAP:      "because it was busy",
 	store.Reason_REASON_BUFFER:       "beyond Job.BufferMax",
 	store.Reason_REASON_DEADLINE:     "after Job.StartDeadline",
+	store.Reason_REASON_EXPIRED:      "after Job.Expires",
 	store.Reason_REASON_WINDOW:       "beyond Job.CatchUpWindow",
 	store.Reason_REASON_CATCH_UP_MAX: "beyond Job.CatchUpMax",
 	store.Reason_REASON_CATCH_UP:     "after an outage",

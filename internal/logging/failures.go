@@ -68,8 +68,13 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 	case store.Status_STATUS_LOST:
 		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated",
 			slog.String("advice", "if its work was not done, redrive the execution"))
-	case store.Status_STATUS_MISSED:
-		l.logMissed(now, c)
+	case store.Status_STATUS_MISSED, store.Status_STATUS_CANCELED:
+		if x.Reason == store.Reason_REASON_EXPIRED && x.RangeCount == 0 {
+			l.write(now, slog.LevelWarn, "chronos: execution has expired", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
+				"advice", "if its work is still wanted, redrive the execution, and consider a longer Job.Expires")
+		} else {
+			l.logMissed(now, c)
+		}
 	}
 }
 

@@ -48,6 +48,7 @@ var limitingFields = map[store.Reason]string{
 	store.Reason_REASON_OVERLAP:      "Job.Overlap",
 	store.Reason_REASON_BUFFER:       "Job.BufferMax",
 	store.Reason_REASON_DEADLINE:     "Job.StartDeadline",
+	store.Reason_REASON_EXPIRED:      "Job.Expires",
 }
 
 // logIfLate logs a new execution that its schedule has created more than lateAfter past its due time, as
@@ -87,7 +88,7 @@ func policyOf(def *store.Definition) string {
 // logMissed counts due times that passed during an outage and will not run, for the outage's summary line.
 func (l *Log) logMissed(now time.Time, c *raftfsm.Change) {
 	switch c.Execution.Reason {
-	case store.Reason_REASON_CATCH_UP, store.Reason_REASON_CATCH_UP_MAX, store.Reason_REASON_WINDOW:
+	case store.Reason_REASON_CATCH_UP, store.Reason_REASON_CATCH_UP_MAX, store.Reason_REASON_WINDOW, store.Reason_REASON_EXPIRED:
 		l.countNotRun(now, c) // the job's rules for catching up have dropped them
 	default: // not caused by an outage
 	}

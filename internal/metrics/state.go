@@ -97,14 +97,14 @@ func reportTime(report Report, t time.Time, labels ...string) {
 // outcomes are the statuses with which executions end, and the reasons for each.
 var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
-	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline},
-	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline},
-	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost, chronos.ReasonDeadline},
-	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonReplaced, chronos.ReasonDeleted},
+	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline, chronos.ReasonExpired},
+	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline, chronos.ReasonExpired},
+	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost, chronos.ReasonDeadline, chronos.ReasonExpired},
+	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonReplaced, chronos.ReasonDeleted, chronos.ReasonExpired},
 	chronos.StatusTerminated: {chronos.ReasonRequest, chronos.ReasonOverlap},
 	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused, chronos.ReasonDepth},
 	chronos.StatusMissed: {
-		chronos.ReasonCatchUp, chronos.ReasonCatchUpMax, chronos.ReasonWindow, chronos.ReasonDeadline,
+		chronos.ReasonCatchUp, chronos.ReasonCatchUpMax, chronos.ReasonWindow, chronos.ReasonDeadline, chronos.ReasonExpired,
 		chronos.ReasonEdit, chronos.ReasonDeleted, chronos.ReasonZone, chronos.ReasonNode,
 	},
 	chronos.StatusDropped: {chronos.ReasonBuffer, chronos.ReasonMaxRuns},

@@ -195,6 +195,9 @@ func keepExistingExecutions(fire *raftfsm.Fire, due int64) {
 // matters only if it does not. isLatest means that it is the newest of the missed due times.
 func (p *lateRunPolicy) applyMisfirePolicy(due int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
 	const excludedByPolicy = store.Reason_REASON_CATCH_UP
+	if p.def.Expires > 0 && p.now-due > p.def.Expires { // it must not take the place of one that can still run
+		return false, store.Reason_REASON_EXPIRED
+	}
 	if p.def.CatchUpWindow > 0 && p.now-due > p.def.CatchUpWindow {
 		return false, store.Reason_REASON_WINDOW
 	}

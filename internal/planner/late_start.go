@@ -34,10 +34,11 @@ func spreadMissedRuns(fire *raftfsm.Fire, def *store.Definition, t present) {
 // makeUpAt returns when to make up a start that an outage has missed: as long after the outage as it was
 // after its due time, so that jobs with jitter do not all start at once. That is before the job's next
 // start, unless that is 0. A job with a start deadline does not wait, because the deadline would move, too.
+// Neither does a job whose runs could expire meanwhile.
 func (t present) makeUpAt(def *store.Definition, due, start, nextStart int64) int64 {
 	jitter := start - due
 	switch room := nextStart - t.outageEnd; {
-	case jitter == 0 || def.StartDeadline > 0:
+	case jitter == 0 || def.StartDeadline > 0 || def.Expires > 0:
 		return start
 	case nextStart == 0:
 		return t.outageEnd + jitter

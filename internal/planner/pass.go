@@ -173,7 +173,7 @@ func earliestCommitTime(e store.DueEntry) int64 {
 		return e.At // committed ahead, it would end the pause or the rate limit too early
 	case store.DueTrigger:
 		return e.At // until then, the trigger may still be moved or canceled
-	case store.DueDeadline:
+	case store.DueDeadline, store.DueExpiry:
 		return e.At + 1 // the execution may still start at e.At
 	}
 	return minTime
@@ -202,6 +202,8 @@ func (p *Planner) commandFor(r *store.Reader, e task, t present) *raftfsm.Comman
 		cmd.Body = &raftfsm.Command_Ready{Ready: ready}
 	case store.DueDeadline: // an execution has not started in time
 		return deadlinePassedCommand(e.DueEntry, t.now)
+	case store.DueExpiry:
+		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Expiry: true}}
 	case store.DueTrigger: // a trigger that was made for a later time
 		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
 	}

@@ -88,7 +88,7 @@ func definitionOf(t *store.Timing, policies *store.Definition) *store.Definition
 		Schedule: t.Schedule, FixedDelay: t.FixedDelay, Until: t.Until,
 		Overlap: policies.GetOverlap(), QueueLateRuns: policies.GetQueueLateRuns(), Priority: policies.GetPriority(),
 		Misfire: policies.GetMisfire(), CatchUpMax: policies.GetCatchUpMax(), CatchUpWindow: policies.GetCatchUpWindow(),
-		StartDeadline: policies.GetStartDeadline(), MaxRuns: policies.GetMaxRuns(),
+		StartDeadline: policies.GetStartDeadline(), Expires: policies.GetExpires(), MaxRuns: policies.GetMaxRuns(),
 	}
 }
 

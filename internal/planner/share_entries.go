@@ -52,8 +52,7 @@ func (d *density) commitTime(at int64) int64 {
 
 // lineUpShared lines up a group's due time that waits for others, and reports whether t is one.
 func (p *Planner) lineUpShared(t task, def *store.Definition) bool {
-	deadline := def.GetStartDeadline()
-	hasSlack := t.rank.period > 0 && (deadline == 0 || deadline >= shareSlack)
+	hasSlack := t.rank.period > 0 && leavesSlack(0, def.GetStartDeadline()) && leavesSlack(0, def.GetExpires())
 	if !p.cfg.SharesEntries || !isGroupTick(t.DueEntry) || !hasSlack || t.rank.period > sharePeriodMax {
 		return false
 	}
@@ -64,9 +63,12 @@ func (p *Planner) lineUpShared(t task, def *store.Definition) bool {
 	return from > t.At
 }
 
+// leavesSlack reports whether a limit, which is 0 if there is none, lets a start wait for others.
+func leavesSlack(start, limit int64) bool { return limit == 0 || limit >= start+shareSlack }
+
 // endOfJitter returns when to commit that an execution's wait is over. That of a group's jitter may share an entry.
 func (p *Planner) endOfJitter(r *store.Reader, e task, x *store.Execution) int64 {
-	hasSlack := x.GetDeadlineAt() == 0 || x.GetDeadlineAt() >= e.At+shareSlack
+	hasSlack := leavesSlack(e.At, x.GetDeadlineAt()) && leavesSlack(e.At, x.GetWatchedExpiry())
 	if !p.cfg.SharesEntries || x.GetGroup() == "" || x.GetAttempts() > 0 || !hasSlack {
 		return e.At
 	}

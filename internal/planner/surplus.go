@@ -106,6 +106,6 @@ func needsOnlyCapacity(def *store.Definition) bool {
 // canWait reports whether a job's Fire can be left until its due time. The job must not be urgent, and must
 // still run if an outage begins before the Fire is committed.
 func canWait(r rank, def *store.Definition) bool {
-	runsHoweverLate := def.Misfire != store.Misfire_MISFIRE_SKIP && def.CatchUpWindow == 0 && def.StartDeadline == 0
+	runsHoweverLate := def.Misfire != store.Misfire_MISFIRE_SKIP && def.CatchUpWindow == 0 && def.StartDeadline == 0 && def.Expires == 0
 	return runsHoweverLate && r.priority <= 0 && r.period >= surplusPeriodMin
 }

@@ -1780,13 +1780,16 @@ type Trigger struct {
 	Overlap    store.Overlap          `protobuf:"varint,7,opt,name=overlap,proto3,enum=chronos.store.v1.Overlap" json:"overlap,omitempty"`
 	At         int64                  `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"` // when it starts; 0 = now. From feature level 4 on
 	// From feature level 5 on.
-	Group         string       `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
-	Replace       bool         `protobuf:"varint,21,opt,name=replace,proto3" json:"replace,omitempty"`                               // it replaces the executions of its group that have not started
-	MaxDelay      int64        `protobuf:"varint,22,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`             // after the first of these was created, by when it starts; 0 = no limit
-	Trace         *store.Trace `protobuf:"bytes,23,opt,name=trace,proto3" json:"trace,omitempty"`                                    // of the call; from feature level 6 on
-	TemporaryKey  bool         `protobuf:"varint,26,opt,name=temporary_key,json=temporaryKey,proto3" json:"temporary_key,omitempty"` // the key need not last until the age limit; from feature level 6 on
-	RepeatsSince  int64        `protobuf:"varint,27,opt,name=repeats_since,json=repeatsSince,proto3" json:"repeats_since,omitempty"` // with temporary_key: an earlier command may have stored the key from this time on; 0 = none has
-	Unique        bool         `protobuf:"varint,28,opt,name=unique,proto3" json:"unique,omitempty"`                                 // an unfinished execution of its group is the answer, if there is one; from feature level 7 on
+	Group        string       `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
+	Replace      bool         `protobuf:"varint,21,opt,name=replace,proto3" json:"replace,omitempty"`                               // it replaces the executions of its group that have not started
+	MaxDelay     int64        `protobuf:"varint,22,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`             // after the first of these was created, by when it starts; 0 = no limit
+	Trace        *store.Trace `protobuf:"bytes,23,opt,name=trace,proto3" json:"trace,omitempty"`                                    // of the call; from feature level 6 on
+	TemporaryKey bool         `protobuf:"varint,26,opt,name=temporary_key,json=temporaryKey,proto3" json:"temporary_key,omitempty"` // the key need not last until the age limit; from feature level 6 on
+	RepeatsSince int64        `protobuf:"varint,27,opt,name=repeats_since,json=repeatsSince,proto3" json:"repeats_since,omitempty"` // with temporary_key: an earlier command may have stored the key from this time on; 0 = none has
+	Unique       bool         `protobuf:"varint,28,opt,name=unique,proto3" json:"unique,omitempty"`                                 // an unfinished execution of its group is the answer, if there is one; from feature level 7 on
+	// From feature level 9 on.
+	MaxAttempts   int32 `protobuf:"varint,29,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"` // 0 = the job's
+	Timeout       int64 `protobuf:"varint,30,opt,name=timeout,proto3" json:"timeout,omitempty"`                            // 0 = the job's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1924,6 +1927,20 @@ func (x *Trigger) GetUnique() bool {
 		return x.Unique
 	}
 	return false
+}
+
+func (x *Trigger) GetMaxAttempts() int32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *Trigger) GetTimeout() int64 {
+	if x != nil {
+		return x.Timeout
+	}
+	return 0
 }
 
 // PauseGroup keeps all executions of a group from their next attempt. From feature level 6 on.
@@ -4170,6 +4187,7 @@ type Ready struct {
 	ReadyAt       int64                  `protobuf:"varint,3,opt,name=ready_at,json=readyAt,proto3" json:"ready_at,omitempty"`             // compare and swap
 	Deadline      bool                   `protobuf:"varint,4,opt,name=deadline,proto3" json:"deadline,omitempty"`                          // the start deadline passed
 	Missed        store.Reason           `protobuf:"varint,5,opt,name=missed,proto3,enum=chronos.store.v1.Reason" json:"missed,omitempty"` // why it does not start after an outage; from feature level 5 on
+	Expiry        bool                   `protobuf:"varint,6,opt,name=expiry,proto3" json:"expiry,omitempty"`                              // ready_at is its watched_expiry, which has passed; from feature level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4237,6 +4255,13 @@ func (x *Ready) GetMissed() store.Reason {
 		return x.Missed
 	}
 	return store.Reason(0)
+}
+
+func (x *Ready) GetExpiry() bool {
+	if x != nil {
+		return x.Expiry
+	}
+	return false
 }
 
 // FreeSlot takes the slot of a concurrency key from a waiting execution that no running node can run.
@@ -6142,7 +6167,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0epaused_through\x18\f \x01(\x03R\rpausedThrough\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xca\x03\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\x87\x04\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -6160,7 +6185,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05trace\x18\x17 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\x12#\n" +
 	"\rtemporary_key\x18\x1a \x01(\bR\ftemporaryKey\x12#\n" +
 	"\rrepeats_since\x18\x1b \x01(\x03R\frepeatsSince\x12\x16\n" +
-	"\x06unique\x18\x1c \x01(\bR\x06unique\"4\n" +
+	"\x06unique\x18\x1c \x01(\bR\x06unique\x12!\n" +
+	"\fmax_attempts\x18\x1d \x01(\x05R\vmaxAttempts\x12\x18\n" +
+	"\atimeout\x18\x1e \x01(\x03R\atimeout\"4\n" +
 	"\n" +
 	"PauseGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
@@ -6338,13 +6365,14 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vPruneEvents\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\"\"\n" +
 	"\x06Unload\x12\x18\n" +
-	"\arestore\x18\x01 \x01(\fR\arestore\"\xa0\x01\n" +
+	"\arestore\x18\x01 \x01(\fR\arestore\"\xb8\x01\n" +
 	"\x05Ready\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x19\n" +
 	"\bready_at\x18\x03 \x01(\x03R\areadyAt\x12\x1a\n" +
 	"\bdeadline\x18\x04 \x01(\bR\bdeadline\x120\n" +
-	"\x06missed\x18\x05 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06missed\":\n" +
+	"\x06missed\x18\x05 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06missed\x12\x16\n" +
+	"\x06expiry\x18\x06 \x01(\bR\x06expiry\":\n" +
 	"\bFreeSlot\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\"N\n" +

@@ -114,6 +114,8 @@ func (e *encoder) trigger(c *Trigger) {
 	e.flag(26, c.TemporaryKey)
 	e.number(27, uint64(c.RepeatsSince))
 	e.flag(28, c.Unique)
+	e.number(29, uint64(c.MaxAttempts))
+	e.number(30, uint64(c.Timeout))
 	e.end(start)
 }
 

@@ -102,6 +102,9 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 // not overlap, the execution also takes the job's lock. If another execution still has the lock, which happens only
 // after an edit, x waits for its turn instead (waitForOthers).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
+	if isExpiredAt(job, x, e.now) { // its end may pause the job, so that is left to a command of the planner
+		return e.stepAside(job, exec, x, e.now)
+	}
 	if givesWay, err := e.mustGiveWay(job, x, node); err != nil {
 		return err
 	} else if givesWay {
@@ -151,6 +154,22 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	return e.putOnNode(job, exec, x, node, exclusive)
 }
 
+// stepAside has an execution that was about to get a node wait for a time instead.
+func (e *entry) stepAside(job *jobState, exec string, x *store.Execution, until int64) error {
+	if isGrouped(x) {
+		err := e.changeGroup(job, x, func(g groupState) error {
+			g.dropContender(exec)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	clearQueuePosition(x)
+	e.checkQueuesAgain = true // another execution can have its place
+	return e.waitForReadyTime(job, exec, x, until)
+}
+
 // payloadOf returns the payload of an execution: its own, or else that of its job.
 func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byte, error) {
 	if !x.HasPayload {
@@ -168,8 +187,13 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 
 // requeue moves a queued execution to the queue that its edited job calls for.
 func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
-	if x.Wait == waitsForReadyTime { // it is in no queue, but has a slot that it must not keep
-		return cmp.Or(e.releaseSlot(x), e.tx.PutExecution(job.id, exec, x))
+	if x.Wait == waitsForReadyTime { // it is in no queue
+		if runsInParallel(job.definition(), x) {
+			if err := e.releaseSlot(x); err != nil {
+				return err
+			}
+		}
+		return e.writeWithExpiry(job, exec, x)
 	}
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err

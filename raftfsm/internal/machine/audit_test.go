@@ -460,6 +460,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if rec.Deleted {
 		return fmt.Errorf("%s is unfinished though the job is deleted", exec)
 	}
+	if x.WatchedExpiry != never {
+		a.want[fmt.Sprintf("due %d %d %s %s", x.WatchedExpiry, store.DueExpiry, id, exec)]++
+	}
 	if x.Wait == store.Wait_WAIT_TRIGGER {
 		a.want[fmt.Sprintf("later %s %d %s", id, x.ReadyAt, exec)]++
 		c.triggers++

@@ -11,6 +11,7 @@ const (
 	jobDeleted obstacle = 1 << iota
 	preempted
 	pastDeadline
+	expiredUnstarted
 	heldByPause
 
 	noObstacle obstacle = 0
@@ -29,6 +30,8 @@ func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) o
 		return preempted
 	case ignore&pastDeadline == 0 && e.pastStartDeadline(job, x):
 		return pastDeadline
+	case !wasAttempted(x) && isExpiredAt(job, x, e.now): // for the others, see assign
+		return expiredUnstarted
 	case ignore&heldByPause == 0 && e.pauseHolds(job, x):
 		return heldByPause
 	}
@@ -45,6 +48,8 @@ func (e *entry) stopAt(o obstacle, job *jobState, exec string, x *store.Executio
 		return e.endPreempted(job, exec, x)
 	case pastDeadline:
 		return e.endAtDeadline(job, exec, x)
+	case expiredUnstarted:
+		return e.endExpired(job, exec, x)
 	}
 	e.tryChangeQueue(job.id)
 	if err := e.stopWaiting(job, exec, x); err != nil {

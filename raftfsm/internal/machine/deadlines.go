@@ -73,17 +73,19 @@ func (e *entry) endAtDeadline(job *jobState, exec string, x *store.Execution) er
 	if x.FirstStart == never {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
-	status := store.Status_STATUS_FAILED
-	if n := len(x.History); n > 0 {
-		switch x.History[n-1].Status {
-		case store.Status_STATUS_TIMED_OUT:
-			status = store.Status_STATUS_TIMED_OUT
-		case store.Status_STATUS_LOST, store.Status_STATUS_CANCELED: // by a stop
-			status = store.Status_STATUS_LOST
-		}
-	}
 	x.Error = cmp.Or(x.Error, "Retry.MaxElapsed allows no further attempt")
-	return e.endExecution(job, exec, x, status, store.Reason_REASON_DEADLINE)
+	return e.endExecution(job, exec, x, statusWithoutRetry(x), store.Reason_REASON_DEADLINE)
+}
+
+// statusWithoutRetry returns how an execution fails that has no time left for its next attempt.
+func statusWithoutRetry(x *store.Execution) store.Status {
+	switch store.NewestAttempt(x).GetStatus() {
+	case store.Status_STATUS_TIMED_OUT:
+		return store.Status_STATUS_TIMED_OUT
+	case store.Status_STATUS_LOST, store.Status_STATUS_CANCELED: // by a stop
+		return store.Status_STATUS_LOST
+	}
+	return store.Status_STATUS_FAILED
 }
 
 // moveDeadline writes a waiting execution with another deadline.

@@ -212,6 +212,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	x.Kind = tally.NoKind
 	e.settleObligation(x)
 	e.observed.CountEnds(job.kind(), status, 1)
+	if err := e.unwatchExpiry(job, exec, x); err != nil {
+		return err
+	}
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err
 	}

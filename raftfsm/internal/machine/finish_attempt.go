@@ -167,6 +167,9 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.definition().Retry, x, c) {
 		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
+	if isExpiredAt(job, x, c.RetryAt) {
+		return e.endExecution(job, c.Execution, x, c.Status, store.Reason_REASON_EXPIRED)
+	}
 	if wasReplacedOnNode(x) {
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}
@@ -242,7 +245,10 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 
 // postpones reports whether an attempt has only asked to be called later, at a time that its job allows.
 func (e *entry) postpones(job *jobState, c *command.Finish, x *store.Execution) bool {
-	return c.Snooze && !c.Permanent && e.follows(postponingIsNoFailure) && !retriesExhausted(job.definitionOrNil().GetRetry(), x, c)
+	if !c.Snooze || c.Permanent || !e.follows(postponingIsNoFailure) {
+		return false
+	}
+	return !retriesExhausted(job.definitionOrNil().GetRetry(), x, c) && !isExpiredAt(job, x, c.RetryAt)
 }
 
 // uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor

@@ -293,7 +293,7 @@ func (e *entry) fireRun(s series, c *command.Fire, run *command.Run) error {
 	}
 	lane := e.laneOf(s.job.definition(), periodOf(s, c))
 	newExecution := func() *store.Execution {
-		x := &store.Execution{Generation: s.job.generation(), Group: s.group, Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
+		x := &store.Execution{Generation: s.job.generation(), Group: s.group, Due: run.Due, ReadyAt: jitterWithinExpiry(s.job.definition(), run), Lane: lane}
 		x.Obligation = e.obligationOfRun(s)
 		x.HeadStart = s.record.GetWaitedInVain()
 		x.NotAhead = mayPassStarved(s.job, x) // a node does not start its attempts on standby by rank

@@ -246,7 +246,7 @@ func (e *entry) followOnce(job *jobState, endedRuns []*endedExecution) error {
 		if err != nil {
 			return err
 		}
-		if canJoin(x) {
+		if canJoin(x) && !e.isAboutToExpire(job, x) {
 			if err := e.addParents(job, exec, x, endedRuns); err != nil {
 				return err
 			}

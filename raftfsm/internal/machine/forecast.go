@@ -16,7 +16,8 @@ import (
 // Forecast says what the report of an attempt will do to its execution.
 type Forecast struct {
 	Fails           bool // it ends as failed, timed out or lost
-	PostponesTooFar bool // the attempt asks to be called later than Retry.MaxElapsed allows
+	PostponesTooFar bool // the attempt asks to be called later than Retry.MaxElapsed or Job.Expires allows
+	Expires         bool // only Job.Expires allows no further attempt
 }
 
 // ForecastReport returns what a Finish or a HandBack does if it is the next command, at a feature level.
@@ -61,9 +62,10 @@ func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish
 		x.Failures++
 	}
 	exhausted := retriesExhausted(job.definitionOrNil().GetRetry(), x, c)
-	out.PostponesTooFar = c.Snooze && exhausted
+	out.Expires = !c.Permanent && !exhausted && isExpiredAt(job, x, c.RetryAt)
+	out.PostponesTooFar = c.Snooze && (exhausted || out.Expires)
 	failsWithDeletedJob := job.deletedSince(x) && !e.postpones(job, c, x)
-	isLast := c.Permanent || exhausted || failsWithDeletedJob
+	isLast := c.Permanent || exhausted || out.Expires || failsWithDeletedJob
 	out.Fails = isFailure(c.Status) && !cancelRequested(x) && isLast
 	return out, nil
 }

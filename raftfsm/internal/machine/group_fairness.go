@@ -36,7 +36,10 @@ func (e *entry) noteTurn(job *jobState, x *store.Execution, status store.Status,
 	case err != nil || !s.exists():
 	case wasAttempted(x):
 		s.setWaitedInVain(s.record.WaitedInVain / (2 * second) * second) // the rest decides among those that have just run
-	case status == store.Status_STATUS_MISSED && reason == store.Reason_REASON_DEADLINE && !job.state.Paused:
+	case status != store.Status_STATUS_MISSED || job.state.Paused:
+	case reason == store.Reason_REASON_EXPIRED:
+		s.setWaitedInVain(s.record.WaitedInVain + job.definition().Expires)
+	case reason == store.Reason_REASON_DEADLINE:
 		s.setWaitedInVain(s.record.WaitedInVain + min(job.definition().StartDeadline, max(e.now-x.Due, 0)))
 	}
 	return err

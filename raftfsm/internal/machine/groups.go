@@ -213,7 +213,7 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 	case x.IsReplacement && policy != store.Overlap_OVERLAP_CANCEL_OTHER && policy != store.Overlap_OVERLAP_TERMINATE_OTHER:
 		// The executions that x has superseded are not retried, so x must not be skipped because of them.
 	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
-		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+		return e.skipUnlessBehindExpired(job, exec, x, policy)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
 		return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 	case policy == store.Overlap_OVERLAP_CANCEL_OTHER:

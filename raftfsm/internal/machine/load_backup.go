@@ -227,6 +227,9 @@ func (e *entry) claimBackup(c *command.ClaimBackup) (*command.Result, error) {
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
+		if d.Kind == store.DueExpiry { // each restore keeps the triggers whose time is still to come
+			return true, checkExpiryEntry(r, d)
+		}
 		if isAboutWork(d) && s.keepsWork() { // about unfinished work, which CheckLoadableWithWork checks
 			return true, nil
 		}
@@ -239,6 +242,15 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	})
 	if err == nil && found != s.dueEntries {
 		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.dueEntries, found)
+	}
+	return err
+}
+
+// checkExpiryEntry checks that an execution has the expiry that the due index names.
+func checkExpiryEntry(r *store.Reader, d store.DueEntry) error {
+	x, err := r.Execution(d.Job, d.Exec)
+	if err == nil && (x == nil || x.WatchedExpiry != d.At) {
+		return fmt.Errorf("%w: execution %s expires at %d, and its record does not say so", store.ErrCorrupt, store.JoinID(d.Job, d.Exec), d.At)
 	}
 	return err
 }

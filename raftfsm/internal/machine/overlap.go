@@ -48,6 +48,9 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 			return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 		}
 	}
+	if isExpiredAt(job, x, e.now) {
+		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_EXPIRED)
+	}
 	if isGrouped(x) {
 		return e.applyGroupOverlap(job, exec, x)
 	}
@@ -76,7 +79,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	switch overlap {
 	case store.Overlap_OVERLAP_BUFFER_ONE:
 		if job.countBuffered(x.Target) > 0 {
-			return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+			return e.skipUnlessBehindExpired(job, exec, x, overlap)
 		}
 		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_BUFFER_ALL:
@@ -87,8 +90,26 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	case store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
 		return e.preemptOthers(job, exec, x, overlap)
 	default:
-		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+		return e.skipUnlessBehindExpired(job, exec, x, overlap)
 	}
+}
+
+// skipUnlessBehindExpired ends a new execution for which OverlapSkip or OverlapBufferOne has no room. If expired ones
+// take that room, it waits for their end instead.
+func (e *entry) skipUnlessBehindExpired(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
+	allowedAhead := 0
+	if policy == store.Overlap_OVERLAP_BUFFER_ONE {
+		allowedAhead = 1
+	}
+	switch fits, err := e.fitsBehindExpired(job, x, allowedAhead); {
+	case err != nil:
+		return err
+	case fits && isGrouped(x):
+		return e.joinGroup(job, exec, x)
+	case fits && len(job.state.Buffer) < bufferDefault:
+		return e.waitInBuffer(job, exec, x)
+	}
+	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 }
 
 // bufferIsFull reports whether a job may buffer no further execution for boundNode ("" for any). The

@@ -291,7 +291,7 @@ func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 		}
 	}
 	mayFreeSlots := addsParallel && def.ConcurrencyKey != "" // with Job.Parallel, retries wait without a slot
-	if e.follows(editKeepsSameQueues) && sameQueues(old, def) && !mayFreeSlots {
+	if e.follows(editKeepsSameQueues) && sameQueues(old, def) && !mayFreeSlots && old.Expires == def.Expires {
 		return nil
 	}
 	if !e.tryReserveSweep(job) {
@@ -315,7 +315,7 @@ func sameQueues(a, b *store.Definition) bool {
 }
 
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
-// concurrency key, than the definition asks for, or has a slot that it must not keep.
+// concurrency key, than the definition asks for, has a slot that it must not keep, or waits beyond its expiry.
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	queue := unhashedQueueName(x)
 	key := def.ConcurrencyKey
@@ -326,7 +326,7 @@ func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	case waitsAtKey:
 		return keyOfQueue(queue) != key
 	case waitsForReadyTime:
-		return keyOfSlot(x) != "" && runsInParallel(def, x)
+		return (keyOfSlot(x) != "" && runsInParallel(def, x)) || oversleepsExpiry(def, x)
 	}
 	return false
 }

@@ -19,6 +19,9 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if c.Deadline {
 		return e.missDeadline(job, c, x)
 	}
+	if c.Expiry {
+		return e.reachExpiry(job, c, x)
+	}
 	if x.Wait != waitsForReadyTime || x.ReadyAt != c.ReadyAt {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
@@ -56,6 +59,8 @@ func (e *entry) endDelay(job *jobState, exec string, x *store.Execution, missed 
 		err = e.endExecution(job, exec, x, store.Status_STATUS_MISSED, missed)
 	case o != noObstacle:
 		err = e.stopAt(o, job, exec, x)
+	case isExpiredAt(job, x, e.now):
+		err = e.endExpired(job, exec, x)
 	case isPast(e.retryDeadlineOf(job, x), e.now):
 		err = e.endAtDeadline(job, exec, x)
 	default:

@@ -222,6 +222,9 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	if err := e.withdraw(job, exec, x); err != nil {
 		return err
 	}
+	if err := e.unwatchExpiry(job, exec, x); err != nil {
+		return err
+	}
 	job.state.Runs-- // it no longer counts toward MaxRuns
 	job.countRemovedRecord()
 	job.state.Withdrawn++ // counts these deletions, so that commands planned before this one are refused

@@ -218,6 +218,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.Dismissed = false
 	x.DismissedBy = ""
 	x.RedrivenBy = e.actorForExecution()
+	x.IgnoresExpiry = job.definition().Expires > 0
 	x.RepeatsFailedSteps = c.FailedSteps
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further

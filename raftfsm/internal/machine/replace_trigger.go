@@ -140,7 +140,8 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 // takeOver gives an unstarted execution the payload, time and options of a trigger that replaces it.
 func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *store.Execution) (*command.Result, error) {
 	at := replacedTime(c, x)
-	if job.definition().StartDeadline > 0 && e.follows(debounceHasOwnDeadline) {
+	expires := job.definition().Expires > 0
+	if expires || (job.definition().StartDeadline > 0 && e.follows(debounceHasOwnDeadline)) {
 		at = max(at, min(c.At, e.now))
 	}
 	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
@@ -168,6 +169,10 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	x.TriggerTime = at
 	x.ReadyAt = cmp.Or(at, e.now)
 	x.DeadlineAt = 0
+	x.IgnoresExpiry = false
+	if expires {
+		x.ReplacedAt = e.now
+	}
 	if e.follows(newestCallSetsDeadline) {
 		x.KeptForRedrive = false // a redrive has asked for a late run only of the old item
 	}
@@ -236,7 +241,7 @@ func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *s
 	return e.tx.PutTriggerKey(job.id, c.Key, exec)
 }
 
-// restartDeadline writes a waiting execution, with a start deadline that counts from its new time.
+// restartDeadline writes a waiting execution, with a start deadline and an expiry that count from its new time.
 func (e *entry) restartDeadline(job *jobState, exec string, x *store.Execution) error {
 	if within := job.definition().StartDeadline; within > 0 {
 		x.DeadlineAt = x.ReadyAt + within
@@ -244,7 +249,7 @@ func (e *entry) restartDeadline(job *jobState, exec string, x *store.Execution) 
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.writeWithExpiry(job, exec, x)
 }
 
 // keepAsFormerKey adds the idempotency key of an execution to its former ones. The caller writes x.

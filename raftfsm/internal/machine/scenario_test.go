@@ -425,11 +425,11 @@ func (s *scenario) readyDue() *command.Command {
 				cmd = &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: e.Exec, At: e.At}}}
 				return false, nil
 			}
-			if e.Kind != store.DueReady && e.Kind != store.DueDeadline || e.At > s.now+1e9 {
+			if e.Kind != store.DueReady && e.Kind != store.DueDeadline && e.Kind != store.DueExpiry || e.At > s.now+1e9 {
 				return true, nil
 			}
 			cmd = &command.Command{Body: &command.Command_Ready{Ready: &command.Ready{
-				Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: e.Kind == store.DueDeadline,
+				Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: e.Kind == store.DueDeadline, Expiry: e.Kind == store.DueExpiry,
 			}}}
 			return s.pick(2) == 0, nil
 		})

@@ -29,6 +29,7 @@ type varied struct {
 	busy      bool                      // most entries have no budget left, so that work stays half done
 	isCramped bool                      // see cramped
 	leavesOut bool                      // edits may have a LeftOut
+	expires   bool                      // most definitions have Expires
 	cursors   []*command.Command        // commands that have left work for a repetition
 }
 
@@ -236,6 +237,9 @@ func (v *varied) complete(put *command.Put) *command.Command {
 			put.ReturnsFrom = rec.Version
 		}
 	}
+	if v.expires {
+		put.Definition.Expires = oneOf(v, 0, second, 2*second, 6*second, 20*second)
+	}
 	put.LeftOut = v.leftOut()
 	if put.Definition.Schedule == "" || v.oneIn(20) {
 		put.NextDue = never
@@ -289,7 +293,7 @@ func (v *varied) plan() *command.Command {
 	case store.DueTrigger:
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: d.Job, ExpectAt: d.At}}}
 	default:
-		ready := &command.Ready{Job: d.Job, Execution: d.Exec, ReadyAt: d.At, Deadline: d.Kind == store.DueDeadline}
+		ready := &command.Ready{Job: d.Job, Execution: d.Exec, ReadyAt: d.At, Deadline: d.Kind == store.DueDeadline, Expiry: d.Kind == store.DueExpiry}
 		if v.oneIn(10) {
 			ready.Missed = store.Reason_REASON_CATCH_UP
 		}

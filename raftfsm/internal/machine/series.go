@@ -84,7 +84,7 @@ func (s series) forPlanner() *store.Definition {
 	if !s.isOfGroup() {
 		return def
 	}
-	return &store.Definition{Schedule: s.record.Timing.Schedule, FixedDelay: s.fixedDelay(), Priority: def.GetPriority(), StartDeadline: def.GetStartDeadline()}
+	return &store.Definition{Schedule: s.record.Timing.Schedule, FixedDelay: s.fixedDelay(), Priority: def.GetPriority(), StartDeadline: def.GetStartDeadline(), Expires: def.GetExpires()}
 }
 
 // endCatchUp notes that the series runs no further missed due times late, and resets the count of such runs.

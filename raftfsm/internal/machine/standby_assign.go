@@ -98,7 +98,7 @@ func (e *entry) allowsStandby(job *jobState) bool {
 	}
 	def := job.definition()
 	pausesItself := def.PauseOnFailure || def.PauseAfterFailures > 0 || def.Webhook.GetPauseOnGone()
-	mustKnowOfStarts := runsAtMostOnce(job) || def.Retry.GetMaxLost() > 0 || def.Retry.GetMaxElapsed() > 0 || def.StartDeadline > 0
+	mustKnowOfStarts := runsAtMostOnce(job) || def.Retry.GetMaxLost() > 0 || def.Retry.GetMaxElapsed() > 0 || def.StartDeadline > 0 || def.Expires > 0
 	return !pausesItself && !mustKnowOfStarts && e.follows(attemptsHaveLockModes)
 }
 

@@ -132,7 +132,7 @@ func (e *entry) turnsAway(node string, job *jobState, x *store.Execution) bool {
 	return !hasRoomInTrial(trial, x) && e.canWaitUntil(job, x, e.nextTimeToAsk(trial, x)+second)
 }
 
-// canWaitUntil reports whether neither briefWait nor Retry.MaxElapsed keeps a suspect from waiting until a time.
+// canWaitUntil reports whether briefWait, Retry.MaxElapsed and Job.Expires let a suspect wait until a time.
 func (e *entry) canWaitUntil(job *jobState, x *store.Execution, at int64) bool {
 	sinceLoss := at - store.NewestAttempt(x).GetEnded() // negative after a clock was set back
 	if e.waitsOnlyBriefly(job, x) && max(sinceLoss, -sinceLoss) > briefWait {
@@ -141,7 +141,7 @@ func (e *entry) canWaitUntil(job *jobState, x *store.Execution, at int64) bool {
 	if limit := job.definition().Retry.GetMaxElapsed(); limit > 0 && sinceLoss > limit && e.follows(deadlineNeedsResult) {
 		return false // it may have no deadline, but the job wants no later attempt
 	}
-	return !isPast(e.retryDeadlineOf(job, x), at)
+	return !isPast(e.retryDeadlineOf(job, x), at) && !isExpiredAt(job, x, at)
 }
 
 // nextTimeToAsk returns when a suspect that is turned away now asks again.
@@ -163,19 +163,8 @@ func (e *entry) waitForTrial(job *jobState, exec string, x *store.Execution, nod
 	if err := e.putTrial(node, trial); err != nil {
 		return err
 	}
-	if isGrouped(x) {
-		err := e.changeGroup(job, x, func(g groupState) error {
-			g.dropContender(exec)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	clearQueuePosition(x)
 	x.TurnedAwayAt = e.now
-	e.checkQueuesAgain = true // another execution can have its place
-	return e.waitForReadyTime(job, exec, x, trial.BookedUntil)
+	return e.stepAside(job, exec, x, trial.BookedUntil)
 }
 
 // joinTrial counts an attempt that a node has just got, if it is that of a suspect.

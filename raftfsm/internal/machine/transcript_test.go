@@ -205,7 +205,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
 			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
-			SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"), MaxRuns: p.int(a, "runs"),
+			Expires: p.at(a, "expires"), SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"), MaxRuns: p.int(a, "runs"),
 			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"), RateLimit: p.int(a, "rate"), RatePeriod: p.at(a, "per"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
@@ -287,7 +287,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	rec, st := p.state(job)
 	switch verb {
 	case "ready":
-		return &command.Command{Body: &command.Command_Ready{Ready: &command.Ready{Job: job, Execution: exec, ReadyAt: p.at(a, "at"), Deadline: a["deadline"] == "yes"}}}
+		return &command.Command{Body: &command.Command_Ready{Ready: &command.Ready{Job: job, Execution: exec, ReadyAt: p.at(a, "at"), Deadline: a["deadline"] == "yes", Expiry: a["expiry"] == "yes"}}}
 	case "forget":
 		return &command.Command{Body: &command.Command_Forget{Forget: &command.Forget{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}}}
 	case "resolve":

@@ -347,6 +347,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, FormerKey: formerKey, Group: x.Group, Actor: x.Actor, Note: x.Note, Trace: x.Trace,
 			IsReplacement: x.IsReplacement, KeysAreTemporary: x.KeysAreTemporary, TriggeredUnder: x.TriggeredUnder,
+			ReplacedAt: x.ReplacedAt, IgnoresExpiry: x.IgnoresExpiry,
 		}
 	}
 	copyPayload := func(exec string) error {
@@ -372,6 +373,9 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		if err := e.tx.DeletePayload(job.id, exec); err != nil {
 			return err
 		}
+	}
+	if err := e.unwatchExpiry(job, exec, x); err != nil {
+		return err
 	}
 	job.countRemovedRecord()
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)

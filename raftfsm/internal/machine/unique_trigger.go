@@ -19,10 +19,29 @@ func (e *entry) answerUnique(job *jobState, c *command.Trigger) (*command.Result
 			return false
 		})
 	}
+	if err == nil && first.exec != "" && job.definition().Expires > 0 {
+		first.exec, err = e.passExpired(job, c.Group, first.exec)
+	}
 	if err != nil || first.exec == "" {
 		return nil, err
 	}
 	return &command.Result{Execution: first.exec, Status: store.Status_STATUS_PENDING}, nil
+}
+
+// passExpired returns exec unless that has expired, or else the first of its group that runs or still can, or "".
+func (e *entry) passExpired(job *jobState, group, exec string) (found string, _ error) {
+	isPassed := func(one ledgerRecord) bool {
+		if isBeingCanceled(one.x) || (one.x.Wait != onNode && e.isAboutToExpire(job, one.x)) {
+			return true
+		}
+		found = one.exec
+		return false
+	}
+	first, err := e.loadMember(store.GroupID{Job: job.id, Name: group}, exec)
+	if err == nil && isPassed(first) {
+		err = e.eachOfFirstMembers(groupOf(job, first.x), isPassed, store.ActiveList, store.LineList, store.TimedList)
+	}
+	return found, err
 }
 
 // startNoLaterThan keeps jitter from delaying a run beyond the time of a trigger for which it stands.
@@ -66,7 +85,8 @@ func isBeingCanceled(x *store.Execution) bool {
 	return x.Cancel || (x.CancelIfUnstarted && wasRecalled(x))
 }
 
-// queueIfUnique keeps the execution of a unique trigger from being skipped. If its group has others, they are being canceled.
+// queueIfUnique keeps the execution of a unique trigger from being skipped. If its group has others, they are being
+// canceled or have expired.
 func (e *entry) queueIfUnique(job *jobState, c *command.Trigger, x *store.Execution) {
 	if c.Unique && c.Group != "" && groupOverlapOf(job.definition(), x) == store.Overlap_OVERLAP_SKIP && e.follows(uniqueFindsWhatWillRun) {
 		x.HasOverlap = true

@@ -114,6 +114,9 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 			return err
 		}
 	}
+	if err := e.watchExpiry(job, exec, x); err != nil {
+		return err
+	}
 	if inActiveIndex(x) {
 		if err := e.putInActiveIndex(job, exec, x); err != nil {
 			return err

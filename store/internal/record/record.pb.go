@@ -334,6 +334,7 @@ const (
 	Reason_REASON_MAX_LOST     Reason = 16  // the job allows no more lost attempts
 	Reason_REASON_DEPTH        Reason = 17  // too many jobs followed one another. From feature level 4 on
 	Reason_REASON_MAX_RUNS     Reason = 18  // the record stands for a new schedule without any run, and not for a due time. From feature level 9 on
+	Reason_REASON_EXPIRED      Reason = 19  // from feature level 9 on
 	Reason_REASON_REPLACED     Reason = 90  // a newer trigger of its group replaced it. From feature level 5 on
 	Reason_REASON_POSTPONED    Reason = 100 // of a pending attempt: its handler has asked to be called later. From feature level 6 on
 )
@@ -360,6 +361,7 @@ var (
 		16:  "REASON_MAX_LOST",
 		17:  "REASON_DEPTH",
 		18:  "REASON_MAX_RUNS",
+		19:  "REASON_EXPIRED",
 		90:  "REASON_REPLACED",
 		100: "REASON_POSTPONED",
 	}
@@ -383,6 +385,7 @@ var (
 		"REASON_MAX_LOST":     16,
 		"REASON_DEPTH":        17,
 		"REASON_MAX_RUNS":     18,
+		"REASON_EXPIRED":      19,
 		"REASON_REPLACED":     90,
 		"REASON_POSTPONED":    100,
 	}
@@ -849,6 +852,8 @@ type Definition struct {
 	// From feature level 7 on.
 	QueueLateRuns bool  `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
 	RatePerGroup  int64 `protobuf:"varint,95,opt,name=rate_per_group,json=ratePerGroup,proto3" json:"rate_per_group,omitempty"`    // at most so many attempts of one named group start within rate_period; 0 = unlimited
+	// From feature level 9 on.
+	Expires       int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1180,6 +1185,13 @@ func (x *Definition) GetQueueLateRuns() bool {
 func (x *Definition) GetRatePerGroup() int64 {
 	if x != nil {
 		return x.RatePerGroup
+	}
+	return 0
+}
+
+func (x *Definition) GetExpires() int64 {
+	if x != nil {
+		return x.Expires
 	}
 	return 0
 }
@@ -3048,6 +3060,11 @@ type Execution struct {
 	ScheduleCreatedAt  int64  `protobuf:"varint,283,opt,name=schedule_created_at,json=scheduleCreatedAt,proto3" json:"schedule_created_at,omitempty"`    // that of the schedule at an item's first assignment, or to which a run has passed; 0 = none
 	TriggeredUnder     int64  `protobuf:"varint,284,opt,name=triggered_under,json=triggeredUnder,proto3" json:"triggered_under,omitempty"`               // that of the schedule at an item's trigger
 	RedrivenUnder      uint64 `protobuf:"varint,290,opt,name=redriven_under,json=redrivenUnder,proto3" json:"redriven_under,omitempty"`                  // the version of its schedule at its last redrive; 0 = none
+	WatchedExpiry      int64  `protobuf:"varint,300,opt,name=watched_expiry,json=watchedExpiry,proto3" json:"watched_expiry,omitempty"`                  // in the due index; 0 = none
+	ReplacedAt         int64  `protobuf:"varint,301,opt,name=replaced_at,json=replacedAt,proto3" json:"replaced_at,omitempty"`                           // when a trigger last took it over, if the job had expires then
+	IgnoresExpiry      bool   `protobuf:"varint,302,opt,name=ignores_expiry,json=ignoresExpiry,proto3" json:"ignores_expiry,omitempty"`                  // it was redriven while the job had expires
+	MaxAttempts        int32  `protobuf:"varint,303,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`                        // of its trigger, in place of the job's; 0 = none
+	Timeout            int64  `protobuf:"varint,304,opt,name=timeout,proto3" json:"timeout,omitempty"`                                                   // likewise
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -3827,6 +3844,41 @@ func (x *Execution) GetTriggeredUnder() int64 {
 func (x *Execution) GetRedrivenUnder() uint64 {
 	if x != nil {
 		return x.RedrivenUnder
+	}
+	return 0
+}
+
+func (x *Execution) GetWatchedExpiry() int64 {
+	if x != nil {
+		return x.WatchedExpiry
+	}
+	return 0
+}
+
+func (x *Execution) GetReplacedAt() int64 {
+	if x != nil {
+		return x.ReplacedAt
+	}
+	return 0
+}
+
+func (x *Execution) GetIgnoresExpiry() bool {
+	if x != nil {
+		return x.IgnoresExpiry
+	}
+	return false
+}
+
+func (x *Execution) GetMaxAttempts() int32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *Execution) GetTimeout() int64 {
+	if x != nil {
+		return x.Timeout
 	}
 	return 0
 }
@@ -8521,7 +8573,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\x86\r\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xa0\r\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -8576,7 +8628,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\bparallel\x18\\ \x01(\x03R\bparallel\x123\n" +
 	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
 	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\x12$\n" +
-	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\"\x91\x01\n" +
+	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\x12\x18\n" +
+	"\aexpires\x18` \x01(\x03R\aexpires\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -8785,7 +8838,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xbd\x1d\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xee\x1e\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8921,7 +8974,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\x11kept_result_bytes\x18\x9a\x02 \x01(\rR\x0fkeptResultBytes\x12/\n" +
 	"\x13schedule_created_at\x18\x9b\x02 \x01(\x03R\x11scheduleCreatedAt\x12(\n" +
 	"\x0ftriggered_under\x18\x9c\x02 \x01(\x03R\x0etriggeredUnder\x12&\n" +
-	"\x0eredriven_under\x18\xa2\x02 \x01(\x04R\rredrivenUnder\"5\n" +
+	"\x0eredriven_under\x18\xa2\x02 \x01(\x04R\rredrivenUnder\x12&\n" +
+	"\x0ewatched_expiry\x18\xac\x02 \x01(\x03R\rwatchedExpiry\x12 \n" +
+	"\vreplaced_at\x18\xad\x02 \x01(\x03R\n" +
+	"replacedAt\x12&\n" +
+	"\x0eignores_expiry\x18\xae\x02 \x01(\bR\rignoresExpiry\x12\"\n" +
+	"\fmax_attempts\x18\xaf\x02 \x01(\x05R\vmaxAttempts\x12\x19\n" +
+	"\atimeout\x18\xb0\x02 \x01(\x03R\atimeout\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\xb0\x01\n" +
@@ -9357,7 +9416,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eSTATUS_SKIPPED\x10\t\x12\x11\n" +
 	"\rSTATUS_MISSED\x10\n" +
 	"\x12\x12\n" +
-	"\x0eSTATUS_DROPPED\x10\v*\xa6\x03\n" +
+	"\x0eSTATUS_DROPPED\x10\v*\xba\x03\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x12\n" +
 	"\x0eREASON_OVERLAP\x10\x01\x12\x13\n" +
@@ -9378,7 +9437,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eREASON_RESTORE\x10\x0f\x12\x13\n" +
 	"\x0fREASON_MAX_LOST\x10\x10\x12\x10\n" +
 	"\fREASON_DEPTH\x10\x11\x12\x13\n" +
-	"\x0fREASON_MAX_RUNS\x10\x12\x12\x13\n" +
+	"\x0fREASON_MAX_RUNS\x10\x12\x12\x12\n" +
+	"\x0eREASON_EXPIRED\x10\x13\x12\x13\n" +
 	"\x0fREASON_REPLACED\x10Z\x12\x14\n" +
 	"\x10REASON_POSTPONED\x10d*Y\n" +
 	"\x06Origin\x12\x13\n" +

@@ -50,6 +50,13 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Expires != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Expires))
+		i--
+		dAtA[i] = 0x6
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.RatePerGroup != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePerGroup))
 		i--
@@ -2035,6 +2042,46 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Timeout != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Timeout))
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0x80
+	}
+	if m.MaxAttempts != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MaxAttempts))
+		i--
+		dAtA[i] = 0x12
+		i--
+		dAtA[i] = 0xf8
+	}
+	if m.IgnoresExpiry {
+		i--
+		if m.IgnoresExpiry {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x12
+		i--
+		dAtA[i] = 0xf0
+	}
+	if m.ReplacedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplacedAt))
+		i--
+		dAtA[i] = 0x12
+		i--
+		dAtA[i] = 0xe8
+	}
+	if m.WatchedExpiry != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WatchedExpiry))
+		i--
+		dAtA[i] = 0x12
+		i--
+		dAtA[i] = 0xe0
 	}
 	if m.RunsBefore != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RunsBefore))
@@ -7190,6 +7237,9 @@ func (m *Definition) SizeVT() (n int) {
 	if m.RatePerGroup != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePerGroup))
 	}
+	if m.Expires != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Expires))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -8216,6 +8266,21 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.RunsBefore != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RunsBefore))
+	}
+	if m.WatchedExpiry != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WatchedExpiry))
+	}
+	if m.ReplacedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReplacedAt))
+	}
+	if m.IgnoresExpiry {
+		n += 3
+	}
+	if m.MaxAttempts != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.MaxAttempts))
+	}
+	if m.Timeout != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Timeout))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10887,6 +10952,25 @@ func (m *Definition) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RatePerGroup |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 96:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Expires", wireType)
+			}
+			m.Expires = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Expires |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -17695,6 +17779,102 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RunsBefore |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 300:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WatchedExpiry", wireType)
+			}
+			m.WatchedExpiry = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WatchedExpiry |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 301:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReplacedAt", wireType)
+			}
+			m.ReplacedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReplacedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 302:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field IgnoresExpiry", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.IgnoresExpiry = bool(v != 0)
+		case 303:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MaxAttempts", wireType)
+			}
+			m.MaxAttempts = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.MaxAttempts |= int32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 304:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Timeout", wireType)
+			}
+			m.Timeout = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Timeout |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
