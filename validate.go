@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"runtime"
@@ -370,13 +371,28 @@ func checkID(field, id string) error {
 		return invalid(field, "has %d bytes; at most %d are allowed", len(id), maxID)
 	}
 	for i, c := range id {
-		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
-		if letter || (i > 0 && (c == '.' || c == '_' || c == '-' || c == '/')) {
+		if isLetterOrDigit(c) || (i > 0 && strings.ContainsRune(idPunctuation, c)) {
 			continue
 		}
-		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit", id, c, i)
+		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit%s", id, c, i, suggestionFor(id))
 	}
 	return nil
+}
+
+const idPunctuation = "._-/"
+
+func isLetterOrDigit(c rune) bool {
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
+}
+
+// suggestionFor returns the end of a sentence that names a valid ID like id, "" if nothing of id would be left.
+func suggestionFor(id string) string {
+	words := strings.FieldsFunc(id, func(c rune) bool { return !isLetterOrDigit(c) && !strings.ContainsRune(idPunctuation, c) })
+	valid := strings.TrimLeft(strings.Join(words, "-"), idPunctuation)
+	if valid == "" {
+		return ""
+	}
+	return fmt.Sprintf(", such as %q", valid)
 }
 
 // checkText refuses a text that is too long, is not UTF-8 or has control characters.

@@ -385,3 +385,16 @@ func TestOutputBound(t *testing.T) {
 		}
 	})
 }
+
+func TestInvalidIDGetsASuggestion(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		for id, want := range map[string]string{
+			"email:send": `, such as "email-send"`, "Mail::Job ": `, such as "Mail-Job"`, "_a/b.c": `, such as "a/b.c"`, ":-": "letter or digit",
+		} {
+			if _, err := r.Put(r.Ctx, chronos.Job{ID: id, Handler: "h"}); err == nil || !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("%q: %v, want the end %s", id, err, want)
+			}
+		}
+	})
+}
