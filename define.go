@@ -75,14 +75,19 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	if fn == nil {
 		d.mistake = invalid("fn", "is nil")
 	}
-	s.define(d, func(ctx context.Context, x Execution) error {
+	s.define(d, decoding(fn))
+	return &TypedJob[T]{s, d}
+}
+
+// decoding returns the handler that calls fn with the decoded payload.
+func decoding[T any](fn func(context.Context, Execution, T) error) Handler {
+	return func(ctx context.Context, x Execution) error {
 		payload, err := typedjson.Decode[T](x.Payload)
 		if err != nil {
 			return Permanent(&undecodableError{error: fmt.Errorf("payload of %s %w", x.Job, err), atOnce: true})
 		}
 		return fn(ctx, x, payload)
-	})
-	return &TypedJob[T]{s, d}
+	}
 }
 
 // TypedJob triggers and schedules a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent

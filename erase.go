@@ -26,7 +26,8 @@ import (
 //
 // The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. With that
 // context, it can add no items or jobs, even through context.WithoutCancel, unless it has called Erase itself. Erase
-// does not wait for it. Jobs that follow an erased execution lose their copy of its output and error.
+// does not wait for it. Jobs that follow an erased execution lose their copy of its output and error. The calls of
+// [TypedJob.AfterFailure] for it are removed like the group's own executions.
 //
 // A handler may erase its own group. Its execution is removed last, so a retry can finish the work. A handler that
 // erases its own job gets no retry.
@@ -45,7 +46,7 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	q := Query{Group: group}
 	ctx = s.outliveOwnErasure(ctx, q)
 	e := s.newErasure(c)
-	if caller := s.callingHandler(ctx); caller != nil && caller.attempt.Group == group {
+	if caller := s.callingHandler(ctx); caller != nil && caller.isReachedBy(q) {
 		e.caller = caller.attempt.ID
 		e.paused[caller.attempt.Job] = true // a real pause would hold its retry
 	}
@@ -153,12 +154,21 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 	if q.Group != "" {
 		remove = e.removeOfGroup
 	}
-	if err := remove(ctx, q); err != nil {
-		return err
+	for {
+		if err := remove(ctx, q); err != nil {
+			return err
+		}
+		before := e.removed
+		err := e.removeCopies(ctx, func(p *store.Parent) bool {
+			return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || e.attempted[store.JoinID(p.Job, p.Execution)]
+		})
+		if err != nil || e.removed == before {
+			return err
+		}
+		if err := e.s.awaitLastCalls(ctx, true); err != nil { // the calls of AfterFailure may have enqueued items
+			return err
+		}
 	}
-	return e.removeCopies(ctx, func(p *store.Parent) bool {
-		return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || e.attempted[store.JoinID(p.Job, p.Execution)]
-	})
 }
 
 // removeOfJob removes the executions of a deleted job, which gets no further ones.
@@ -286,16 +296,19 @@ func (e *erasure) pauseGroup(ctx context.Context, group string, jobs []string) e
 }
 
 // removeCopies removes the copies that followers (Job.Follow) keep of the output and error of erased
-// executions. No index leads to the copies, so it reads all parents.
+// executions, and the calls of AfterFailure for them. No index leads to the copies, so it reads all parents.
 func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent) bool) error {
-	hasResult := func(p *store.Parent) bool { return (len(p.Output) > 0 || p.Error != "") && isErased(p) }
+	hasResult := func(p *store.Parent) bool {
+		return (len(p.Output) > 0 || p.Error != "" || p.Status == store.Status_STATUS_LOST) && isErased(p)
+	}
 	if err := e.awaitFollowers(ctx, hasResult); err != nil {
 		return err
 	}
 	var copies []*raftfsm.Erase
 	var from store.ParentID
-	readPage := func(r *store.Reader) (found []store.ParentID, more bool, err error) {
+	readPage := func(r *store.Reader) (commands []*raftfsm.Erase, more bool, err error) {
 		const parentsPerPage = 10_000
+		var ofAfterFailure []store.ParentID
 		read := 0
 		err = r.AllParents(from, func(id store.ParentID, p *store.Parent) bool {
 			if read == parentsPerPage {
@@ -304,20 +317,43 @@ func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent)
 				return false
 			}
 			read++
-			if hasResult(p) {
-				found = append(found, id)
+			switch {
+			case !hasResult(p):
+			case id.Job != afterFailureID(p.Job):
+				commands = append(commands, erasureOfCopy(id))
+			case store.JoinID(id.Job, id.Exec) != e.caller:
+				ofAfterFailure = append(ofAfterFailure, id)
 			}
 			return true
 		})
-		return found, more, err
+		for i := 0; i < len(ofAfterFailure) && err == nil; i++ {
+			var cmd *raftfsm.Erase
+			cmd, err = erasureOfCall(r, ofAfterFailure[i])
+			commands = append(commands, cmd)
+		}
+		return commands, more, err
 	}
-	for id, err := range ledger.Pages(ctx, e.s.source(), readPage) {
+	for cmd, err := range ledger.Pages(ctx, e.s.source(), readPage) {
 		if err != nil {
 			return err
 		}
-		copies = append(copies, &raftfsm.Erase{Job: id.Job, What: &raftfsm.Erase_Parent{Parent: &raftfsm.ErasedParent{Execution: id.Exec, Number: id.Number}}})
+		copies = append(copies, cmd)
 	}
 	return e.commitAll(ctx, copies)
+}
+
+func erasureOfCopy(id store.ParentID) *raftfsm.Erase {
+	return &raftfsm.Erase{Job: id.Job, What: &raftfsm.Erase_Parent{Parent: &raftfsm.ErasedParent{Execution: id.Exec, Number: id.Number}}}
+}
+
+// erasureOfCall returns the command that removes a call of AfterFailure, whose errors, logs and steps may quote the
+// payload. The record of a pause has none of these, and gathers the failures of other groups, too, so it stays.
+func erasureOfCall(r *store.Reader, id store.ParentID) (*raftfsm.Erase, error) {
+	x, err := r.Execution(id.Job, id.Exec)
+	if x.GetReason() == store.Reason_REASON_PAUSED {
+		return erasureOfCopy(id), err
+	}
+	return &raftfsm.Erase{Job: id.Job, What: &raftfsm.Erase_Execution{Execution: id.Exec}}, err
 }
 
 // awaitFollowers waits until the state machine has copied the matching results to all followers, so that no

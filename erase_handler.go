@@ -41,15 +41,18 @@ func (c *handlerCall) detachUnlessErased() {
 	}
 }
 
+// isReachedBy reports whether the erasure of the group or job in q removes the handler's execution.
+func (c *handlerCall) isReachedBy(q Query) bool {
+	selects := func(job, group string) bool { return q.Job == job || (q.Group != "" && q.Group == group) }
+	return selects(c.attempt.Job, c.attempt.Group) || (c.actsOn != nil && selects(c.actsOn.Job, c.actsOn.Group))
+}
+
 // outliveOwnErasure returns the context for an erasure of the group or job in q. A handler that erases its own
 // execution ends its context before the call has returned. So the erasure goes on without that context,
 // and the handler may add items afterwards.
 func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Context {
 	c := s.callingHandler(ctx)
-	if c == nil {
-		return ctx
-	}
-	if q.Job != c.attempt.Job && (q.Group == "" || q.Group != c.attempt.Group) {
+	if c == nil || !c.isReachedBy(q) {
 		return ctx
 	}
 	c.detached.Store(true)

@@ -151,6 +151,7 @@ type handlerCall struct {
 	readErr        atomic.Pointer[error] // set by fail
 	logged         atomic.Bool
 	detached       atomic.Bool // calls with its context do not need the record of its execution
+	actsOn         *Execution  // the failure, in a call of AfterFailure; an erasure removes both together
 	steps          steps.Runner
 	shared         agent.SharedPayload
 }

@@ -36,10 +36,19 @@ func (s *Scheduler) reportUnseenFailure(job, exec string, record *store.Executio
 	if n := len(x.Attempts); n > 0 {
 		last = x.Attempts[n-1]
 	}
-	x.Error = cmp.Or(last.Error, x.Error, string(x.Status))
+	x.Error = errorTextOf(x)
 	last.Err = errors.New(x.Error)
 	last.Final = true
 	s.callOnFailure(x, last)
+}
+
+// errorTextOf says why an execution has failed. The record of a lost one has that only in its last attempt.
+func errorTextOf(x Execution) string {
+	var last string
+	if n := len(x.Attempts); n > 0 {
+		last = x.Attempts[n-1].Error
+	}
+	return cmp.Or(last, x.Error, string(x.Status))
 }
 
 func (s *Scheduler) callOnFailure(x Execution, last Attempt) {

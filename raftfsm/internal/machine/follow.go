@@ -44,7 +44,8 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 		ended.Truncated = true
 		ended.Error = clip(ended.Error, errorKept)
 	}
-	if (len(ended.Output) > 0 || ended.Error != "") && e.follows(parentsHaveGroups) {
+	isLost := x.Status == store.Status_STATUS_LOST && e.follows(lostParentsHaveGroups)
+	if (len(ended.Output) > 0 || ended.Error != "" || isLost) && e.follows(parentsHaveGroups) {
 		ended.Group = x.Group // the copy may outlast x
 	}
 	ended.Sequence = e.nextSequence() // only a notice that is needed uses up a number

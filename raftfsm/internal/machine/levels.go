@@ -280,6 +280,8 @@ const (
 	shorterDelayPostponesNothing
 	// A group's new schedule runs its start, even if an edit of the removed one has recorded that as missed.
 	newScheduleTakesOverStart
+	// A follower's copy of a lost execution names its group even without an error, so that an erasure finds the follower.
+	lostParentsHaveGroups
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.
