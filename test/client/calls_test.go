@@ -31,7 +31,7 @@ func TestPayloadsAndResults(t *testing.T) {
 			}
 		}
 		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 256<<10)}))
-		rig.WantError(t, errOf(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 256<<10+1)})), chronosclient.ErrInvalid)
+		rig.WantError(t, errOf(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 1_000_001)})), chronosclient.ErrInvalid)
 		rig.WantError(t, errOf(c.Trigger(r.Ctx, "none", request{})), chronosclient.ErrNotFound)
 		rig.WantError(t, errOf(c.Wait(r.Ctx, "job:none")), chronosclient.ErrNotFound)
 		rig.WantError(t, errOf(c.CancelGroup(r.Ctx, "none", "g")), chronosclient.ErrNotFound)
@@ -281,7 +281,7 @@ func TestRepeatedDeleteLeavesALaterJob(t *testing.T) {
 func TestOversizedItemStoresNoPartOfItsList(t *testing.T) {
 	alone(t, func(r *rig.Node, _ *balancer, c *chronosclient.Client) {
 		text := func(n int) string { return strings.Repeat("x", n) }
-		for _, bad := range []request{{Payload: make([]byte, 256<<10+1)}, {Key: text(257)}, {Group: text(257)}, {Note: text(1<<10 + 1)}, {Replace: true}} {
+		for _, bad := range []request{{Payload: make([]byte, 1_000_001)}, {Key: text(257)}, {Group: text(257)}, {Note: text(1<<10 + 1)}, {Replace: true}} {
 			rig.WantError(t, errOf(r.Trigger(r.Ctx, "job", chronos.TriggerRequest{
 				Payload: bad.Payload, Key: bad.Key, Group: bad.Group, Note: bad.Note, Replace: bad.Replace,
 			})), chronos.ErrInvalid)

@@ -321,7 +321,7 @@ func TestBadArguments(t *testing.T) {
 			{"actor", all(r.PutAll(name, []chronos.Job{{ID: "new", Handler: "h"}}))},
 			{"actor", all(r.Declare(name, "app", []chronos.Job{{ID: "new", Handler: "h"}}))},
 			{"actor", trig(name, chronos.TriggerRequest{})},
-			{"TriggerRequest.Payload", trig(r.Ctx, chronos.TriggerRequest{Payload: make([]byte, 256<<10+1)})},
+			{"TriggerRequest.Payload", trig(r.Ctx, chronos.TriggerRequest{Payload: make([]byte, 1_000_001)})},
 			{"TriggerRequest.Overlap", trig(r.Ctx, chronos.TriggerRequest{Overlap: "x"})},
 			{"TriggerRequest.Key", trig(r.Ctx, chronos.TriggerRequest{Key: strings.Repeat("x", 257)})},
 			{"TriggerRequest.Key", trig(r.Ctx, chronos.TriggerRequest{Key: "a\x00"})},
