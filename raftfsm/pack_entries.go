@@ -48,9 +48,9 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 		}
 		buffer = body
 		weight := command.Weight(c, len(body)) // how many records it may write
-		if len(body) > command.MaxBytes || weight > command.MaxWeight {
+		if len(body) > command.MaxBytesOf(c) || weight > command.MaxWeight {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
-				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxWeight)
+				ErrTooLarge, i, c.Body, len(body), command.MaxBytesOf(c), weight, command.MaxWeight)
 		}
 		if len(cmds) == 1 { // no other command needs the buffer, which saves a copy
 			return []*request{{done: make(chan answer, 1), body: body, commandCount: 1, weight: weight}}, nil

@@ -224,9 +224,10 @@ func (p *proposer) isClosing() bool {
 	}
 }
 
-// usesReserve reports whether a request is carried out although the disk is full.
+// usesReserve reports whether a request is carried out although the disk is full. The reserve is made for entries
+// of the usual size.
 func (p *proposer) usesReserve(r *request) bool {
-	return p.mayUseReserve != nil && p.mayUseReserve(r.body)
+	return p.mayUseReserve != nil && len(r.body) <= command.MaxBytes && p.mayUseReserve(r.body)
 }
 
 // refuseForFullDisk refuses the requests of a batch that must wait because the disk is full, and

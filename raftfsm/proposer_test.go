@@ -482,6 +482,24 @@ func TestProposerSparesTheReserve(t *testing.T) {
 	})
 }
 
+func largestTrigger() *Command {
+	return &Command{Body: &Command_Trigger{Trigger: &Trigger{Payload: make([]byte, 1_000_000)}}}
+}
+
+func TestLargestTriggerStaysOutOfTheReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeRaft{}
+		p := startProposer(f, func(p *proposer) {
+			p.checkFreeSpace = func() error { return store.ErrDiskFull }
+			p.mayUseReserve = func([]byte) bool { return true }
+		})
+		defer f.end(p)
+		if _, err := p.propose(t.Context(), []*Command{largestTrigger()}); !errors.Is(err, store.ErrDiskFull) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // TestProposerFullLeader: what a leader has refused, because its disk is full, is not
 // proposed again, and certainly not applied.
 func TestProposerFullLeader(t *testing.T) {

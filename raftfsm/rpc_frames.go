@@ -136,6 +136,8 @@ func decodeCommands(body []byte, supportedLevel uint32) (*request, error) {
 // exceedsForwardedLimits reports whether a request of another node has too many bytes for one log entry, or
 // may write too many records (weight). That limit is above the sender's, whose release may count fewer.
 func (r *request) exceedsForwardedLimits() bool {
-	canBeSplit := r.commandCount > 1
-	return len(r.body) > command.MaxBytes || (canBeSplit && r.weight > maxForwardedWeight)
+	if r.commandCount == 1 { // it cannot be split
+		return len(r.body) > command.MaxBytesOf(r.commands[0])
+	}
+	return len(r.body) > command.MaxBytes || r.weight > maxForwardedWeight
 }

@@ -10,6 +10,9 @@ const (
 	MaxWeight = 6_000     // of all commands in one entry
 	MaxBytes  = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
 
+	// maxPayloadCommandBytes is the size of a command with the largest payload of an item.
+	maxPayloadCommandBytes = 1 << 20
+
 	// MaxRecordsPerCommand bounds the executions or records that one command ends or deletes, so that
 	// other entries get their turn in between.
 	MaxRecordsPerCommand = 500
@@ -36,6 +39,16 @@ const (
 
 // The store must accept an entry on top of what its transaction holds already.
 var _ = [store.MaxBytes - MaxWeight*bytesPerWeightUnit - (1 << 20)]struct{}{}
+
+// MaxBytesOf returns how large a command may be. One that carries the payload of an item cannot be split, so it may
+// exceed MaxBytes, and then gets an entry of its own. A leader that does not know Level9 refuses it.
+func MaxBytesOf(c *Command) int {
+	payload := c.GetTrigger().GetPayload()
+	if records := c.GetLoad().GetRecords(); len(records) == 1 {
+		payload = records[0].GetPayload()
+	}
+	return min(MaxBytes+len(payload), maxPayloadCommandBytes)
+}
 
 // Weight estimates the most that a command writes to the store. Log entries are packed by it, so that
 // each fits into one transaction. One small record weighs 1.
