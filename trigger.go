@@ -29,6 +29,10 @@ import (
 // Afterwards, Retention treats the execution as if it had no key.
 const TemporaryKeyPrefix = "chronos.temp:"
 
+// maxItemPayload limits TriggerRequest.Payload. It fits into one record of the store, and with the rest of its command
+// into one log entry.
+const maxItemPayload = 1_000_000
+
 // TriggerRequest has the options of a Trigger. The zero value triggers the job as it is
 // defined.
 type TriggerRequest struct {
@@ -77,8 +81,10 @@ type TriggerRequest struct {
 	// even its Key. So a handler that triggers its own group gets its own execution. An execution that is being canceled
 	// does not count. Unique needs a Group, and excludes Replace.
 	Unique bool
-	// Payload replaces the job's payload if it is not nil. At most 256 KiB. If it is nil and the Group has a
+	// Payload replaces the job's payload if it is not nil. At most 1,000,000 bytes. If it is nil and the Group has a
 	// schedule, the item gets a copy of that schedule's payload.
+	//
+	// More than 256 KiB need feature level 9. A full disk may refuse such an item despite Job.RunOnFullDisk.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution. Without a Group,
 	// it also applies if the job has Parallel.
@@ -177,8 +183,8 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 
 // check refuses options that are too long or not valid.
 func (req TriggerRequest) check() error {
-	if len(req.Payload) > maxPayload {
-		return invalid("TriggerRequest.Payload", "has %d bytes; at most %d are allowed", len(req.Payload), maxPayload)
+	if len(req.Payload) > maxItemPayload {
+		return invalid("TriggerRequest.Payload", "has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(req.Payload), maxItemPayload)
 	}
 	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
 		return invalid("TriggerRequest.Overlap", "%q is not an overlap policy", req.Overlap)
@@ -200,6 +206,8 @@ func (req TriggerRequest) check() error {
 // needs returns the feature level that a trigger needs.
 func (req TriggerRequest) needs() commit.Need {
 	switch {
+	case len(req.Payload) > maxPayload:
+		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.Payload"}
 	case req.Unique:
 		return commit.Need{Level: raftfsm.Level7, Field: "TriggerRequest.Unique"}
 	case req.Group != "":

@@ -1,0 +1,68 @@
+package executions
+
+import (
+	"bytes"
+	"crypto/rand"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// largestPayload returns a payload that cannot be compressed.
+func largestPayload() []byte {
+	payload := make([]byte, 1_000_000)
+	_, _ = rand.Read(payload)
+	return payload
+}
+
+func wantPayload(t *testing.T, s *chronos.Scheduler, id string, want []byte) {
+	t.Helper()
+	if got, err := s.Payload(t.Context(), id); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s has another payload, of %d bytes: %v", id, len(got), err)
+	}
+}
+
+func TestTooLargePayloadIsRefusedWithAdvice(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		_, err := r.Trigger(r.Ctx, "job", chronos.TriggerRequest{Payload: make([]byte, 1_000_001)})
+		rig.WantField(r.T, err, "TriggerRequest.Payload")
+		if !strings.Contains(err.Error(), "at most 1000000 are allowed: store it elsewhere") {
+			r.T.Error(err)
+		}
+	})
+}
+
+func TestLargePayloadNeedsAllMembersUpgraded(t *testing.T) {
+	upgrade := rig.PlayOlder(t, raftfsm.Level8, "c")
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		c.MustPut(chronos.Job{ID: "job", Handler: "h"})
+		trigger := func(node string, payload []byte) (chronos.Execution, error) {
+			text := strings.Repeat("x", 256)
+			return c.Nodes[node].Trigger(t.Context(), "job", chronos.TriggerRequest{
+				Payload: payload, At: time.Now().Add(time.Hour), Group: text, Note: strings.Repeat(text, 4),
+			})
+		}
+		payload := largestPayload()
+		if _, err := trigger("a", payload[:256<<10]); err != nil {
+			t.Fatal(err)
+		}
+		_, err := trigger("a", payload[:256<<10+1])
+		rig.WantField(t, err, "TriggerRequest.Payload")
+
+		c.Close("c")
+		upgrade("c")
+		c.Open("c")
+		x, err := trigger(c.Follower(), payload)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		for _, s := range c.Nodes {
+			wantPayload(t, s, x.ID, payload)
+		}
+	})
+}
