@@ -21,15 +21,29 @@ import (
 // readBody decodes the JSON body of a request, and refuses fields that the call does not know. An
 // empty body is left as it is if the call allows that.
 func (c *call) readBody(into any) error {
-	body, err := io.ReadAll(c.r.Body)
-	c.body = body
+	if err := c.receiveBody(); err != nil {
+		return err
+	}
+	return c.decodeBody(into)
+}
+
+// receiveBody reads the bytes of the body into c.body.
+func (c *call) receiveBody() (err error) {
+	c.body, err = io.ReadAll(c.r.Body)
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
-		return problem{Status: http.StatusRequestEntityTooLarge, Code: codeTooLarge, Detail: fmt.Sprintf("the body may have %d bytes (Config.MaxBody)", large.Limit)}
+		return c.bodyTooLarge(large.Limit)
 	case err != nil:
 		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
-	case len(body) == 0 && c.route.empty:
+	}
+	return nil
+}
+
+// decodeBody checks and decodes c.body.
+func (c *call) decodeBody(into any) error {
+	body := c.body
+	if len(body) == 0 && c.route.empty {
 		return nil
 	}
 	media, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))

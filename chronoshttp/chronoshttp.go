@@ -75,7 +75,8 @@ type Config struct {
 	// AllowErase lets callers whom Authorize allows ActionErase erase a group (Scheduler.Erase) or a job. Default:
 	// nobody can.
 	AllowErase bool
-	// MaxBody is the maximum size of a request's body. Default 1 MiB.
+	// MaxBody is the maximum size of a request's body. Default 1 MiB, and 6 MiB for triggers, which takes the largest
+	// payload in any encoding. A value that you set applies to triggers, too; 2 MiB suffice for chronosclient.
 	MaxBody int64
 	// MaxStreams is how many streams of events may be open at once. Further ones get 503.
 	// Default 100.
@@ -99,6 +100,9 @@ type Handler struct {
 	assets  map[string]asset
 	streams chan struct{} // a place for each stream
 
+	maxTriggerBody int64
+	largeBodies    chan struct{} // a place for each large body that has its turn
+
 	warnedOfFlush sync.Once
 
 	closed context.Context
@@ -107,12 +111,14 @@ type Handler struct {
 
 // New returns the handler for the API and the dashboard. Config says who may use them.
 func New(c Config) (*Handler, error) {
+	maxTriggerBody := cmp.Or(c.MaxBody, defaultMaxTriggerBody) // before MaxBody gets its default
 	if err := c.checkAndFill(); err != nil {
 		return nil, err
 	}
 	h := &Handler{
 		config: c, limits: defaultLimits, log: c.Logger, guard: http.NewCrossOriginProtection(),
 		origins: map[string]bool{}, streams: make(chan struct{}, c.MaxStreams),
+		maxTriggerBody: maxTriggerBody, largeBodies: make(chan struct{}, largeBodiesAtOnce),
 	}
 	for _, origin := range c.AllowedOrigins {
 		h.origins[origin] = true
@@ -205,7 +211,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	ctx := chronos.WithActor(r.Context(), actor)
 	ctx = chronos.WithNote(ctx, call.param(paramNote.name))
 	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds = &call.bounds })
-	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
+	r.Body = http.MaxBytesReader(w, r.Body, call.maxBody())
 	err := rt.checkParams(&call)
 	if err == nil {
 		err = call.checkFilters()

@@ -30,6 +30,8 @@ type route struct {
 	result any // a zero value of what is answered; nil: nothing
 	media  string
 	run    func(c *call) error
+
+	triggers bool // the body has items, whose payloads may be large
 }
 
 // param is a parameter in the query or a header.
@@ -58,6 +60,7 @@ type call struct {
 	actor string
 
 	body         []byte        // once readBody has read it
+	endTurn      func()        // set once a large body has its turn
 	bounds       bridge.Bounds // the scope of ctx points to them
 	readable     ledger.Memo   // the recent results of canRead
 	leftOut      int           // how many jobs the caller may not read

@@ -100,11 +100,11 @@ var jobRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger", action: ActionTrigger, name: "triggerJob", doc: "Run a job now, outside its schedule; the status of the answer may be skipped",
-		query: []param{paramWait}, header: []param{headerKey, headerRepeating, headerRequestID}, body: triggerJSON{}, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
+		query: []param{paramWait}, header: []param{headerKey, headerRepeating, headerRequestID}, body: triggerJSON{}, triggers: true, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger-all", action: ActionTrigger, name: "triggerAll", doc: "Store many triggers of a job, in order",
-		query: []param{paramWait}, header: []param{headerRepeating, headerRequestID}, body: triggersJSON{}, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
+		query: []param{paramWait}, header: []param{headerRepeating, headerRequestID}, body: triggersJSON{}, triggers: true, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the due times of a range of the past: at most 1000, or 100000 with the overlap policy queue",

@@ -14,7 +14,7 @@ import (
 
 // triggerJSON is the body of a trigger.
 type triggerJSON struct {
-	Payload       *string         `json:"payload,omitempty" doc:"in place of the job's, if it is text"`
+	Payload       *string         `json:"payload,omitempty" doc:"in place of the job's, if it is text; in each form, a payload has at most 1,000,000 bytes after decoding"`
 	PayloadJSON   json.RawMessage `json:"payload_json,omitempty" doc:"in place of the job's, as any JSON value: what a function of chronos.Define decodes"`
 	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"in place of the job's, if it is no text"`
 	Overlap       chronos.Overlap `json:"overlap,omitempty" doc:"in place of the job's policy"`
@@ -56,7 +56,8 @@ func (c *call) noteIfRepeated() error {
 // triggerJob runs a job now, outside its schedule.
 func triggerJob(c *call) error {
 	var body triggerJSON
-	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	defer c.releaseBody()
+	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	inHeader := c.r.Header.Get("Idempotency-Key")
@@ -73,6 +74,7 @@ func triggerJob(c *call) error {
 		return err
 	}
 	x, err := c.sched().Trigger(c.ctx, c.id, keepingResult(req, wait))
+	c.releaseBody()
 	if err != nil {
 		return err
 	}
@@ -93,7 +95,8 @@ type triggeredJSON struct {
 // triggerAll stores many triggers of a job.
 func triggerAll(c *call) error {
 	var body triggersJSON
-	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	defer c.releaseBody()
+	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	wait, err := c.waitAfterTrigger()
@@ -109,6 +112,7 @@ func triggerAll(c *call) error {
 		requests[i] = keepingResult(req, wait)
 	}
 	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
+	c.releaseBody()
 	if err != nil {
 		return triggersProblem(err, stored)
 	}

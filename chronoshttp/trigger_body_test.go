@@ -1,0 +1,84 @@
+package chronoshttp
+
+import (
+	"encoding/base64"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestLargestPayloadInEachEncoding(t *testing.T) {
+	bubble(t, Config{Authorize: anybody, AllowPayloads: true}, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "a"})
+		const later = `{"at":"2100-01-01T00:00:00Z",`
+		text := strings.Repeat("x", 1_000_000)
+		value := `"` + text[2:] + `"`
+		check := func(id, want string) {
+			t.Helper()
+			equal(t, "same payload", *decode[payloadJSON](r.get(base + "/executions/" + id + ":payload")).Payload == want, true)
+		}
+		escaped := later + `"payload":"` + strings.Repeat(`\u0078`, len(text)) + `"}`
+		check(decode[executionJSON](r.call("POST", base+"/jobs/a:trigger", escaped).want(http.StatusAccepted)).ID, text)
+		list := `{"triggers":[` + later + `"payload_json":` + value + `},` + later + `"payload_base64":"` + base64.StdEncoding.EncodeToString([]byte(text)) + `"}]}`
+		stored := decode[triggeredJSON](r.call("POST", base+"/jobs/a:trigger-all", list).want(http.StatusAccepted)).Executions
+		check(stored[0].ID, value)
+		check(stored[1].ID, text)
+	})
+}
+
+func TestLimitsOfBodies(t *testing.T) {
+	for _, c := range []struct {
+		maxBody    int64
+		path       string
+		size       int
+		wantDetail string
+	}{
+		{0, "/jobs/a:trigger", 6<<20 + 1, "a payload 1000000"},
+		{1 << 20, "/jobs/a:trigger", 1<<20 + 1, "1048576 bytes"},
+		{0, "/jobs/a:backfill", 1<<20 + 1, "1048576 bytes"},
+	} {
+		bubble(t, Config{Authorize: anybody, MaxBody: c.maxBody}, func(t *testing.T, r *rig) {
+			p := r.call("POST", base+c.path, strings.Repeat(" ", c.size)).problem(http.StatusRequestEntityTooLarge, codeTooLarge, "")
+			if !strings.Contains(p.Detail, c.wantDetail) {
+				t.Errorf("%+v: %s", c, p.Detail)
+			}
+		})
+	}
+}
+
+func TestLargeBodiesTakeTurns(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "a"})
+		const content = `{"at":"2100-01-01T00:00:00Z"}`
+		large := content + strings.Repeat(" ", largeBody)
+		// send begins a request, whose caller waits in vain for the result.
+		send := func(body io.Reader, size, protocol int) {
+			req := httptest.NewRequestWithContext(t.Context(), "POST", base+"/jobs/a:trigger?wait=1m", body)
+			req.Header.Set("Content-Type", "application/json")
+			req.ContentLength = int64(size)
+			req.ProtoMajor = protocol
+			go r.h.ServeHTTP(httptest.NewRecorder(), req)
+			synctest.Wait()
+		}
+		stored := func() int { return len(decode[executionsJSON](r.get(base + "/executions")).Items) }
+		for range largeBodiesAtOnce {
+			stalled, _ := io.Pipe()
+			defer stalled.Close()
+			send(stalled, len(large), 1)
+		}
+		http1, http2 := strings.NewReader(large), strings.NewReader(large)
+		send(http1, len(large), 1)
+		send(http2, len(large), 2)
+		send(strings.NewReader(large), -1, 1)
+		send(strings.NewReader(content), len(content), 1)
+		equal(t, "unread bytes", [2]int{http1.Len(), http2.Len()}, [2]int{len(large), 0})
+		equal(t, "items while others have the turns", stored(), 1)
+		r.pass(uploadPatience)
+		equal(t, "items beside slow senders", stored(), 4)
+	})
+}
