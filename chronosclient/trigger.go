@@ -31,13 +31,17 @@ type TriggerRequest struct {
 	// Unique adds the item only if its Group has no unfinished one, not even a delayed one. Otherwise the call returns
 	// that item, with Execution.Duplicate. It excludes Replace.
 	Unique bool
-	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
+	// Payload replaces the job's payload if it is not nil. At most 1,000,000 bytes. It travels in base64, so a proxy
+	// must accept a body that is a third larger.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers.
 	Overlap Overlap
 	// Note is stored with the execution. At most 1 KiB.
 	Note string
 }
+
+// maxItemPayload is the limit of chronos.TriggerRequest.Payload.
+const maxItemPayload = 1_000_000
 
 // check refuses a request with a missing, malformed or oversized field. So TriggerAll fails before it stores a part of its list.
 func (req TriggerRequest) check() error {
@@ -48,11 +52,13 @@ func (req TriggerRequest) check() error {
 		return invalid("TriggerRequest.Group", "is required with Unique")
 	case req.Unique && req.Replace:
 		return invalid("TriggerRequest.Unique", "excludes Replace; set Unique to keep the earlier item, or Replace to keep the new one")
+	case len(req.Payload) > maxItemPayload:
+		return invalid("TriggerRequest.Payload", fmt.Sprintf("has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(req.Payload), maxItemPayload))
 	}
 	return cmp.Or(
 		checkText("TriggerRequest.Key", req.Key), checkSize("TriggerRequest.Key", len(req.Key), 256),
 		checkText("TriggerRequest.Group", req.Group), checkSize("TriggerRequest.Group", len(req.Group), 256),
-		checkSize("TriggerRequest.Payload", len(req.Payload), 256<<10), checkSize("TriggerRequest.Note", len(req.Note), 1<<10),
+		checkSize("TriggerRequest.Note", len(req.Note), 1<<10),
 	)
 }
 
@@ -137,7 +143,7 @@ func (c *Client) Trigger(ctx context.Context, job string, req TriggerRequest) (E
 }
 
 const (
-	// A part of a list of triggers is one request. It fits the default limit of chronoshttp and of nginx, 1 MiB.
+	// A part of a list of triggers is one request. It fits the default limit of nginx, 1 MiB, unless it is one large item.
 	partMaxTriggers = 400
 	partMaxBytes    = 512 << 10
 )

@@ -30,7 +30,7 @@ func TestPayloadsAndResults(t *testing.T) {
 				t.Errorf("%q: %+v", payload, x)
 			}
 		}
-		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 256<<10)}))
+		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 1_000_000)}))
 		rig.WantError(t, errOf(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 1_000_001)})), chronosclient.ErrInvalid)
 		rig.WantError(t, errOf(c.Trigger(r.Ctx, "none", request{})), chronosclient.ErrNotFound)
 		rig.WantError(t, errOf(c.Wait(r.Ctx, "job:none")), chronosclient.ErrNotFound)
@@ -290,6 +290,6 @@ func TestOversizedItemStoresNoPartOfItsList(t *testing.T) {
 				t.Errorf("%d are stored: %v", len(stored), err)
 			}
 		}
-		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 256<<10), Key: text(256), Group: text(256), Note: text(1 << 10), Replace: true}))
+		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 1_000_000), Key: text(256), Group: text(256), Note: text(1 << 10), Replace: true}))
 	})
 }
