@@ -98,6 +98,8 @@ type Execution struct {
 	At          time.Time         // TriggerRequest.At of a trigger
 	Key         string            // idempotency key of a trigger
 	Group       string            // TriggerRequest.Group of a trigger, or the group whose schedule was due
+	MaxAttempts int               // TriggerRequest.MaxAttempts; 0 if the job's value applies
+	Timeout     time.Duration     // TriggerRequest.Timeout; 0 if the job's value applies
 	Actor, Note string            // the caller (WithActor) and the note of a trigger or backfill
 	Labels      map[string]string // of the job; only in the Execution that a handler receives
 
@@ -276,6 +278,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
 		At: timeFrom(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
 		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy, Dismissed: x.Dismissed, DismissedBy: x.DismissedBy,
+		MaxAttempts: int(x.MaxAttempts), Timeout: time.Duration(x.Timeout),
 	}
 	if p := x.Progress; p != nil {
 		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}

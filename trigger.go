@@ -41,7 +41,7 @@ type TriggerRequest struct {
 	// job. For at most one delayed item in a Group, use Unique or Replace. Default: now.
 	//
 	// If the job is paused, the trigger waits for Resume, and then starts late, within
-	// Job.StartDeadline. MoveTrigger and CancelTrigger change a trigger that waits. For a job
+	// Job.StartDeadline and Job.Expires. MoveTrigger and CancelTrigger change a trigger that waits. For a job
 	// that runs on every node, the nodes are chosen at this time. Each gets an execution of its
 	// own then, in place of the one that Trigger returned.
 	At time.Time
@@ -63,7 +63,7 @@ type TriggerRequest struct {
 	// Different groups run side by side, and take turns for slots, rates and the capacity of nodes. See docs/queue.md.
 	Group string
 	// Replace makes this item replace the earlier items of its Group:
-	//   - The first item that has not started keeps its ID, and gets the new payload, time and note.
+	//   - The first item that has not started keeps its ID, and gets the new payload, time, limits and note.
 	//   - Other items that wait, also for a retry or in a Sleep, end as canceled, with ReasonReplaced.
 	//   - A running item finishes its attempt, and is not retried. Its failure pauses neither the job nor the
 	//     group. The new item is not skipped, and runs after it, unless Concurrency.PerGroup allows more.
@@ -79,7 +79,7 @@ type TriggerRequest struct {
 	// Unique adds the item only if its Group has no unfinished execution in this job. While one runs or waits, also for
 	// its At, a retry or the end of a Sleep, the call returns that one with Execution.Duplicate, and stores nothing, not
 	// even its Key. So a handler that triggers its own group gets its own execution. An execution that is being canceled
-	// does not count. Unique needs a Group, and excludes Replace.
+	// or has expired does not count. Unique needs a Group, and excludes Replace.
 	Unique bool
 	// Payload replaces the job's payload if it is not nil. At most 1,000,000 bytes. If it is nil and the Group has a
 	// schedule, the item gets a copy of that schedule's payload.
@@ -89,6 +89,11 @@ type TriggerRequest struct {
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution. Without a Group,
 	// it also applies if the job has Parallel.
 	Overlap Overlap
+	// MaxAttempts replaces the job's Retry.MaxAttempts for this item, also after a Redrive. It counts the first attempt,
+	// so 1 means no retry. The rest of Job.Retry, and Job.Expires, still apply. Default: the job's. At most 10,000.
+	MaxAttempts int
+	// Timeout replaces Job.Timeout for each attempt of this item, and may be longer. Default: the job's.
+	Timeout time.Duration
 	// Note is stored with the execution, and the handler sees it. At most 1 KiB.
 	Note string
 }
@@ -172,6 +177,7 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, s.uniqueID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Unique: req.Unique, Trace: trace,
+		MaxAttempts: int32(req.MaxAttempts), Timeout: int64(req.Timeout),
 		// A key that lasts longer does no harm, so this is no reason to raise the feature level.
 		TemporaryKey: strings.HasPrefix(req.Key, TemporaryKeyPrefix) && s.node.Level() >= raftfsm.Level6,
 	}
@@ -192,6 +198,12 @@ func (req TriggerRequest) check() error {
 	if err := checkText("TriggerRequest.Key", req.Key, maxKey); err != nil {
 		return err
 	}
+	if req.MaxAttempts < 0 || req.MaxAttempts > maxAttempts {
+		return invalid("TriggerRequest.MaxAttempts", "%d is not between 0 and %d", req.MaxAttempts, maxAttempts)
+	}
+	if err := checkDuration("TriggerRequest.Timeout", req.Timeout); err != nil {
+		return err
+	}
 	if err := req.checkGroup(); err != nil {
 		return err
 	}
@@ -208,6 +220,10 @@ func (req TriggerRequest) needs() commit.Need {
 	switch {
 	case len(req.Payload) > maxPayload:
 		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.Payload"}
+	case req.MaxAttempts != 0:
+		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.MaxAttempts"}
+	case req.Timeout != 0:
+		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.Timeout"}
 	case req.Unique:
 		return commit.Need{Level: raftfsm.Level7, Field: "TriggerRequest.Unique"}
 	case req.Group != "":
@@ -324,7 +340,7 @@ const (
 	partMaxTriggers = 400
 	partMaxBytes    = 256 << 10
 	// triggerBytes is the most that the command of a trigger has besides the texts of its caller.
-	triggerBytes = 160
+	triggerBytes = 176
 
 	// answerPatience is how long TriggerAll still waits for the answer to a part after its context has
 	// ended. Without the answer, it could not say what is stored.

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"math"
+	"time"
 )
 
 // ExpiryOf returns the last time at which Job.Expires lets an attempt of an unfinished execution start, 0 if there is
@@ -18,4 +19,9 @@ func ExpiryOf(def *Definition, x *Execution) int64 {
 		return 0
 	}
 	return from + within
+}
+
+// TimeoutOf returns how long an attempt of an execution may take, 0 if neither its trigger nor its job says so.
+func TimeoutOf(def *Definition, x *Execution) time.Duration {
+	return time.Duration(cmp.Or(x.Timeout, def.Timeout))
 }

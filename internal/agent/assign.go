@@ -95,14 +95,14 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
 		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Priority: int(x.Priority), Origin: a.cfg.OriginName(x.Origin),
 		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
-		Handler: def.Handler, Timeout: time.Duration(def.Timeout),
+		Handler: def.Handler, Timeout: store.TimeoutOf(def, x),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo, Slots: int(x.Standby),
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1, a.jitter(id, x.Attempts)), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x), mayRenew: store.MayRenewPayload(x),
-			redrivenUnder: x.RedrivenUnder, expiry: store.ExpiryOf(def, x),
+			redrivenUnder: x.RedrivenUnder, expiry: store.ExpiryOf(def, x), ownAttempts: x.MaxAttempts, ownTimeout: time.Duration(x.Timeout),
 		},
 	}
 	if def.Webhook != nil {
@@ -120,6 +120,12 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 
 // TraceOf returns the trace context of the call that has triggered an attempt, nil if there is none.
 func TraceOf(at *dispatch.Attempt) *store.Trace { return at.Tag.(*attemptState).trace }
+
+// OwnLimitsOf returns the limits that the trigger of an attempt has set in place of the job's, each 0 if it has not.
+func OwnLimitsOf(at *dispatch.Attempt) (maxAttempts int, timeout time.Duration) {
+	state := at.Tag.(*attemptState)
+	return int(state.ownAttempts), state.ownTimeout
+}
 
 // startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
 // only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt

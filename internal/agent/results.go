@@ -64,6 +64,8 @@ type attemptState struct {
 	mayRenew  bool                   // see store.MayRenewPayload
 	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
+	ownTimeout    time.Duration // see OwnLimitsOf
+	ownAttempts   int32
 	isBeyondEnd   bool // see noteEnd
 	redrivenUnder uint64
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -18,7 +19,7 @@ func (a *Agent) IsLast(at *dispatch.Attempt) bool {
 		elapsed = a.cfg.Now().Sub(timeOf(state.firstStart))
 	}
 	limit := time.Duration(state.retry.GetMaxElapsed())
-	noAttemptsLeft := state.failures+1 >= int(state.retry.GetMaxAttempts())
+	noAttemptsLeft := state.failures+1 >= int(cmp.Or(state.ownAttempts, state.retry.GetMaxAttempts()))
 	noTimeLeft := limit > 0 && state.delay > limit-elapsed
 	return noAttemptsLeft || noTimeLeft || a.expiresWithin(state, state.delay)
 }

@@ -112,7 +112,8 @@ func (l *look) checkAttempt(x *execution) {
 		return
 	}
 	usual := l.usualFor(x)
-	isWithinTimeout := j.def.Timeout > 0 && !l.hasLasted(start, min(time.Duration(j.def.Timeout), never)+hungAfter)
+	timeout := store.TimeoutOf(j.def, x.Execution)
+	isWithinTimeout := timeout > 0 && !l.hasLasted(start, min(timeout, never)+hungAfter)
 	isTooLong := !isWithinTimeout && l.isFarTooLong(x, lastSign, usual)
 	isAnnounced := isWithinTimeout || (x.Progress != nil && !usual.isKnown)
 	if isTooLong || !isAnnounced || x.Failures > 0 {
@@ -128,12 +129,12 @@ func (l *look) checkAttempt(x *execution) {
 		text += " instead of the usual " + span(usual.longest)
 	}
 	repair := "if it hangs, set Job.Timeout, and run: chronos cancel " + x.id()
-	if j.def.Timeout > 0 { // it does not end an attempt that has started without it
+	if timeout > 0 { // it does not end an attempt that has started without it
 		repair = "if it hangs: chronos cancel " + x.id()
 	}
 	if blocks {
 		text += ", and keeps its schedule from running"
-	} else if !usual.isKnown && j.def.Timeout == 0 {
+	} else if !usual.isKnown && timeout == 0 {
 		text += ", and no earlier success or Timeout says that this is normal"
 		repair = "if it needs that long, wait, or set Job.Timeout; if it hangs: chronos cancel " + x.id()
 	}

@@ -44,6 +44,7 @@ type casualty struct {
 	mayRecover   bool   // it has not been retried for long
 	isOwnRun     bool   // see execution.isOwnRun
 	schedule     string // the group whose scheduled run it is
+	ownTimeout   int64  // of its trigger
 }
 
 // noteCasualty records the harm of an execution for the alarm.
@@ -52,7 +53,7 @@ func (l *look) noteCasualty(x *execution, h harm) {
 	if x.Dismissed || x.Generation != j.state.Generation {
 		return
 	}
-	c := casualty{harm: h, began: cmp.Or(x.FirstStart, x.beginning()), ended: cmp.Or(x.EndedAt, l.now), isOwnRun: x.isOwnRun()}
+	c := casualty{harm: h, began: cmp.Or(x.FirstStart, x.beginning()), ended: cmp.Or(x.EndedAt, l.now), isOwnRun: x.isOwnRun(), ownTimeout: x.Timeout}
 	c.mayRecover = h == retried && (x.setbacks() < 2 || !l.hasLasted(c.began, shortPatience))
 	if c.isOwnRun && x.beginning() > j.state.LastSuccess { // a redrive that fails is no new trouble
 		c.began = x.beginning()

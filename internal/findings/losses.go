@@ -115,7 +115,8 @@ func (l *look) weigh(t *timeline, jobs []*job) {
 	takes := time.Duration(t.newest.ended - t.newest.began)
 	undecided := sum.mayRecover
 	for _, j := range jobs {
-		if j.def.Timeout > 0 && takes >= time.Duration(j.def.Timeout) && l.age(t.newest.ended) < weighedSpan {
+		timeout := time.Duration(cmp.Or(t.newest.ownTimeout, j.def.Timeout))
+		if timeout > 0 && takes >= timeout && l.age(t.newest.ended) < weighedSpan {
 			undecided += j.running
 		}
 	}

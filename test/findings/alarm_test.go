@@ -22,6 +22,7 @@ import (
 type mailer struct {
 	*troubles.Service
 	sent, groups int
+	timeout      time.Duration // of each item
 }
 
 func newMailer(s *troubles.Service, job chronos.Job) *mailer {
@@ -36,6 +37,7 @@ func (m *mailer) batch(n, oneIn int) {
 	for i := range requests {
 		m.sent++
 		requests[i].Payload = strconv.AppendBool(nil, m.sent%oneIn == 0)
+		requests[i].Timeout = m.timeout
 		if m.groups > 0 {
 			requests[i].Group = fmt.Sprint("g", m.sent%m.groups)
 		}
@@ -96,20 +98,24 @@ func TestLosingAFifthOfTheItems(t *testing.T) {
 
 func TestSlowFailures(t *testing.T) {
 	t.Parallel()
-	for name, job := range map[string]chronos.Job{
-		"a late retry": {Parallel: 99, Retry: chronos.Retry{MaxAttempts: 2, Initial: hour, Max: hour, NoJitter: true}},
-		"a timeout":    {Parallel: 99, Timeout: 40 * minute},
+	for name, c := range map[string]struct {
+		job        chronos.Job
+		ownTimeout time.Duration
+	}{
+		"a late retry":      {job: chronos.Job{Parallel: 99, Retry: chronos.Retry{MaxAttempts: 2, Initial: hour, Max: hour, NoJitter: true}}},
+		"a timeout":         {job: chronos.Job{Parallel: 99, Timeout: 40 * minute}},
+		"their own timeout": {chronos.Job{Parallel: 99}, 40 * minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *troubles.Service) {
 				s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
 					if string(x.Payload) == "true" {
-						return cmp.Or(rig.Busy(2*job.Timeout)(ctx, x), rig.ErrBoom)
+						return cmp.Or(rig.Busy(2*max(c.job.Timeout, c.ownTimeout))(ctx, x), rig.ErrBoom)
 					}
 					return nil
 				})
-				s.MustPut(job)
-				m := &mailer{Service: s}
+				s.MustPut(c.job)
+				m := &mailer{Service: s, timeout: c.ownTimeout}
 				m.stream(7, hours("??l"))
 				m.stream(4, hours("??c"))
 			})

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -237,7 +238,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 	if c.Retry != nil { // the handler has been told whether it is the last, so an edit since then does not apply
 		r = c.Retry
 	}
-	if !c.Snooze && x.Failures >= max(r.GetMaxAttempts(), 1) {
+	if !c.Snooze && x.Failures >= max(cmp.Or(x.MaxAttempts, r.GetMaxAttempts()), 1) {
 		return true
 	}
 	return !c.Sleep && r.GetMaxElapsed() > 0 && c.RetryAt-x.FirstStart > r.GetMaxElapsed()

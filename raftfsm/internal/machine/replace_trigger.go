@@ -214,6 +214,8 @@ func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution
 func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
 	x.HasOverlap = c.HasOverlap
 	x.Overlap = c.Overlap
+	x.MaxAttempts = c.MaxAttempts
+	x.Timeout = c.Timeout
 	x.Actor = e.cmd.Actor
 	x.Note = e.cmd.Note
 	x.Trace = c.Trace

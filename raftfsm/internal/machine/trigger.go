@@ -109,7 +109,7 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 		Generation: job.generation(), Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Group: c.Group, Actor: e.cmd.Actor, Note: e.cmd.Note, Trace: c.Trace, IsReplacement: c.Replace && e.follows(replaceReachesStarted),
-		KeysAreTemporary: c.TemporaryKey,
+		KeysAreTemporary: c.TemporaryKey, MaxAttempts: c.MaxAttempts, Timeout: c.Timeout,
 	}
 }
 
@@ -347,7 +347,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, FormerKey: formerKey, Group: x.Group, Actor: x.Actor, Note: x.Note, Trace: x.Trace,
 			IsReplacement: x.IsReplacement, KeysAreTemporary: x.KeysAreTemporary, TriggeredUnder: x.TriggeredUnder,
-			ReplacedAt: x.ReplacedAt, IgnoresExpiry: x.IgnoresExpiry,
+			ReplacedAt: x.ReplacedAt, IgnoresExpiry: x.IgnoresExpiry, MaxAttempts: x.MaxAttempts, Timeout: x.Timeout,
 		}
 	}
 	copyPayload := func(exec string) error {
