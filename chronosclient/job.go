@@ -28,6 +28,7 @@ type Job struct {
 	Overlap     Overlap       // default OverlapSkip
 	Retry       Retry         // default: a failed attempt is not repeated
 	Timeout     time.Duration // of an attempt; default: no limit
+	Expires     time.Duration // no attempt starts later than this after an item's At, or else its due time; default: no limit
 	MaxRuns     int           // ends the schedule after this many runs; default: no limit
 	RemoveAfter bool          // deletes the job when its schedule and its executions have ended
 

@@ -27,13 +27,14 @@ type definitionJSON struct {
 	Overlap     Overlap           `json:"overlap,omitempty"`
 	Retry       retryJSON         `json:"retry,omitzero"`
 	Timeout     duration          `json:"timeout,omitzero"`
+	Expires     duration          `json:"expires,omitzero"`
 	MaxRuns     int               `json:"max_runs,omitempty"`
 	RemoveAfter bool              `json:"remove_after,omitempty"`
 	payloadJSON
 }
 
 // namedFields are the names in definitionJSON. All others go into Job.More.
-var namedFields = []string{"schedule", "handler", "labels", "description", "overlap", "retry", "timeout", "max_runs", "remove_after", "payload", "payload_base64"}
+var namedFields = []string{"schedule", "handler", "labels", "description", "overlap", "retry", "timeout", "expires", "max_runs", "remove_after", "payload", "payload_base64"}
 
 type retryJSON struct {
 	MaxAttempts int      `json:"max_attempts,omitempty"`
@@ -49,7 +50,7 @@ type retryJSON struct {
 func encodeJob(j Job) ([]byte, error) {
 	r := j.Retry
 	retry := retryJSON{r.MaxAttempts, duration(r.Initial), r.Multiplier, duration(r.Max), duration(r.MaxElapsed), r.NoJitter, r.MaxLost}
-	named, err := json.Marshal(definitionJSON{j.Schedule, j.Handler, j.Labels, j.Description, j.Overlap, retry, duration(j.Timeout), j.MaxRuns, j.RemoveAfter, payloadFor(j.Payload)})
+	named, err := json.Marshal(definitionJSON{j.Schedule, j.Handler, j.Labels, j.Description, j.Overlap, retry, duration(j.Timeout), duration(j.Expires), j.MaxRuns, j.RemoveAfter, payloadFor(j.Payload)})
 	put := struct {
 		Definition map[string]json.RawMessage `json:"definition"`
 		Note       string                     `json:"note,omitempty"`
@@ -91,7 +92,7 @@ func (j *jobJSON) UnmarshalJSON(data []byte) error {
 	*j = jobJSON{
 		ID: shown.ID, Note: shown.Note, Version: shown.Version, State: shown.State, More: all.Definition,
 		Schedule: d.Schedule, Handler: d.Handler, Payload: d.data(), Labels: d.Labels, Description: d.Description,
-		Overlap: d.Overlap, Timeout: time.Duration(d.Timeout), MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter,
+		Overlap: d.Overlap, Timeout: time.Duration(d.Timeout), Expires: time.Duration(d.Expires), MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter,
 		Retry: Retry{r.MaxAttempts, time.Duration(r.Initial), r.Multiplier, time.Duration(r.Max), time.Duration(r.MaxElapsed), r.NoJitter, r.MaxLost},
 	}
 	return nil

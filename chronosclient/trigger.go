@@ -36,12 +36,20 @@ type TriggerRequest struct {
 	Payload []byte
 	// Overlap replaces the job's policy for triggers.
 	Overlap Overlap
+	// MaxAttempts replaces the job's Retry.MaxAttempts for this item, and counts the first attempt. At most 10,000.
+	MaxAttempts int
+	// Timeout replaces the job's Timeout for each attempt of this item.
+	Timeout time.Duration
 	// Note is stored with the execution. At most 1 KiB.
 	Note string
 }
 
-// maxItemPayload is the limit of chronos.TriggerRequest.Payload.
-const maxItemPayload = 1_000_000
+// These are the limits of chronos.TriggerRequest.
+const (
+	maxItemPayload = 1_000_000
+	maxAttempts    = 10_000
+	maxTimeout     = 100 * 365 * 24 * time.Hour
+)
 
 // check refuses a request with a missing, malformed or oversized field. So TriggerAll fails before it stores a part of its list.
 func (req TriggerRequest) check() error {
@@ -52,6 +60,10 @@ func (req TriggerRequest) check() error {
 		return invalid("TriggerRequest.Group", "is required with Unique")
 	case req.Unique && req.Replace:
 		return invalid("TriggerRequest.Unique", "excludes Replace; set Unique to keep the earlier item, or Replace to keep the new one")
+	case req.MaxAttempts < 0 || req.MaxAttempts > maxAttempts:
+		return invalid("TriggerRequest.MaxAttempts", fmt.Sprintf("%d is not between 0 and %d", req.MaxAttempts, maxAttempts))
+	case req.Timeout < 0 || req.Timeout > maxTimeout:
+		return invalid("TriggerRequest.Timeout", fmt.Sprintf("%v is not between 0 and %v", req.Timeout, maxTimeout))
 	case len(req.Payload) > maxItemPayload:
 		return invalid("TriggerRequest.Payload", fmt.Sprintf("has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(req.Payload), maxItemPayload))
 	}
@@ -67,14 +79,16 @@ const temporaryKeyPrefix = "chronos.temp:"
 
 // triggerJSON leaves out unset fields, because an older server refuses those that it does not know.
 type triggerJSON struct {
-	At       time.Time `json:"at,omitzero"`
-	Key      string    `json:"key,omitempty"`
-	Group    string    `json:"group,omitempty"`
-	Replace  bool      `json:"replace,omitempty"`
-	MaxDelay duration  `json:"max_delay,omitzero"`
-	Unique   bool      `json:"unique,omitempty"`
-	Overlap  Overlap   `json:"overlap,omitempty"`
-	Note     string    `json:"note,omitempty"`
+	At          time.Time `json:"at,omitzero"`
+	Key         string    `json:"key,omitempty"`
+	Group       string    `json:"group,omitempty"`
+	Replace     bool      `json:"replace,omitempty"`
+	MaxDelay    duration  `json:"max_delay,omitzero"`
+	Unique      bool      `json:"unique,omitempty"`
+	Overlap     Overlap   `json:"overlap,omitempty"`
+	MaxAttempts int       `json:"max_attempts,omitempty"`
+	Timeout     duration  `json:"timeout,omitzero"`
+	Note        string    `json:"note,omitempty"`
 	payloadJSON
 }
 
@@ -111,7 +125,7 @@ func (c *Client) encodeTrigger(req TriggerRequest) (body []byte, randomKey strin
 		randomKey = temporaryKeyPrefix + rand.Text()
 		req.Key = randomKey
 	}
-	body, err = json.Marshal(triggerJSON{req.At.UTC(), req.Key, req.Group, req.Replace, duration(req.MaxDelay), req.Unique, req.Overlap, req.Note, payloadFor(req.Payload)})
+	body, err = json.Marshal(triggerJSON{req.At.UTC(), req.Key, req.Group, req.Replace, duration(req.MaxDelay), req.Unique, req.Overlap, req.MaxAttempts, duration(req.Timeout), req.Note, payloadFor(req.Payload)})
 	if err != nil {
 		return nil, "", invalid("TriggerRequest.At", err.Error()) // nothing else can fail
 	}

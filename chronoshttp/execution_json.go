@@ -47,6 +47,8 @@ type executionJSON struct {
 	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`
 	Key             string          `json:"key,omitempty" doc:"idempotency key of a trigger"`
 	Group           string          `json:"group,omitempty" doc:"what a trigger is about"`
+	MaxAttempts     int             `json:"max_attempts,omitempty" doc:"if its trigger has set that in place of the job's"`
+	Timeout         duration        `json:"timeout,omitzero" doc:"of each attempt, if its trigger has set that in place of the job's"`
 	Duplicate       bool            `json:"duplicate,omitempty" doc:"in the answer to a trigger: its key was in use, or unique has found an unfinished one, so this is the earlier execution"`
 	Actor           string          `json:"actor,omitempty" doc:"who asked, for triggers and backfills"`
 	Note            string          `json:"note,omitempty" doc:"and why"`
@@ -95,6 +97,7 @@ func showExecution(x chronos.Execution, whole bool) executionJSON {
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
 		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Duplicate: x.Duplicate, Group: x.Group, Actor: x.Actor, Note: x.Note,
 		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy, Dismissed: x.Dismissed, DismissedBy: x.DismissedBy,
+		MaxAttempts: x.MaxAttempts, Timeout: duration(x.Timeout),
 		Attempts: make([]attemptJSON, len(x.Attempts)),
 	}
 	if p := x.Progress; !p.At.IsZero() {

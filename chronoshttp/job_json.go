@@ -43,6 +43,7 @@ type definitionJSON struct {
 	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"how many due times misfire all runs late; default 100"`
 	CatchUpWindow  duration          `json:"catch_up_window,omitzero" doc:"due times that were missed longer ago than this are not run late; default: no limit, but 24 hours with misfire all. It does not apply to @at and @after schedules, which run however late"`
 	StartDeadline  duration          `json:"start_deadline,omitzero" doc:"an execution that cannot start within this time is missed; default: no limit"`
+	Expires        duration          `json:"expires,omitzero" doc:"no attempt starts later than this after an item's at, or else its due time, unless it is redriven; default: no limit"`
 	Retry          *retryJSON        `json:"retry,omitempty" doc:"when to repeat a failed attempt; default: never"`
 	Delivery       chronos.Delivery  `json:"delivery,omitempty" doc:"whether to repeat an attempt whose process died; default at_least_once"`
 	Timeout        duration          `json:"timeout,omitzero" doc:"ends an attempt that takes longer; default: no limit"`
@@ -177,7 +178,7 @@ func showDefinition(j chronos.Job) definitionJSON {
 	d := definitionJSON{
 		Schedule: j.Schedule.String(), Handler: j.Handler, Labels: j.Labels, Description: j.Description,
 		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, Parallel: j.Parallel, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
-		CatchUpWindow: duration(j.CatchUpWindow), StartDeadline: duration(j.StartDeadline), Delivery: j.Delivery,
+		CatchUpWindow: duration(j.CatchUpWindow), StartDeadline: duration(j.StartDeadline), Expires: duration(j.Expires), Delivery: j.Delivery,
 		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 		SucceedWithin: duration(j.SucceedWithin), PauseGroup: j.PauseGroupOnFailure,
 	}
@@ -212,7 +213,7 @@ func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 	j := chronos.Job{
 		ID: id, Handler: d.Handler, Labels: d.Labels, Description: d.Description,
 		Overlap: d.Overlap, TriggerOverlap: d.TriggerOverlap, Parallel: d.Parallel, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
-		CatchUpWindow: time.Duration(d.CatchUpWindow), StartDeadline: time.Duration(d.StartDeadline), Delivery: d.Delivery,
+		CatchUpWindow: time.Duration(d.CatchUpWindow), StartDeadline: time.Duration(d.StartDeadline), Expires: time.Duration(d.Expires), Delivery: d.Delivery,
 		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure, PauseAfterFailures: d.PauseAfter, RunOnFullDisk: d.RunOnFullDisk, RunAtStart: d.RunAtStart,
 		SucceedWithin: time.Duration(d.SucceedWithin), PauseGroupOnFailure: d.PauseGroup,
 	}

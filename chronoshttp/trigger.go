@@ -25,6 +25,8 @@ type triggerJSON struct {
 	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's earlier triggers; a running one finishes its attempt, and one with a checkpoint is completed"`
 	MaxDelay      duration        `json:"max_delay,omitzero" doc:"how long after the first call replacements may postpone it; default: no limit"`
 	Unique        bool            `json:"unique,omitempty" doc:"while the group has an unfinished execution, also a delayed one, answers with that as a duplicate; needs a group, and excludes replace"`
+	MaxAttempts   int             `json:"max_attempts,omitempty" doc:"in place of the job's retry.max_attempts, counting the first; at most 10,000"`
+	Timeout       duration        `json:"timeout,omitzero" doc:"of each attempt, in place of the job's"`
 }
 
 // request converts the body to a request. path precedes the fields in errors.
@@ -33,6 +35,7 @@ func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
 	return chronos.TriggerRequest{
 		Key: t.Key, Payload: payload, Overlap: t.Overlap, At: t.At, Note: t.Note,
 		Group: t.Group, Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay), Unique: t.Unique,
+		MaxAttempts: t.MaxAttempts, Timeout: time.Duration(t.Timeout),
 	}, err
 }
 

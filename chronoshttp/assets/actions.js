@@ -167,7 +167,8 @@ export async function end(x, how, remark) {
   const fields = how === 'redrive' && x.has_checkpoint ? redriveFields(x) : [];
   const act = (v) => post(`/executions/${path(x.id)}:${how}`, redriveBody(v));
   const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
-  const done = await ask({ title, text: [x.id, text, remark, replaced].filter(Boolean), confirm, dismiss, danger: replaced || ['cancel', 'terminate'].includes(how), fields, act });
+  const expired = how === 'redrive' && x.reason === 'expired' && 'It has expired. It will run although its job allows no work that late.';
+  const done = await ask({ title, text: [x.id, text, remark, replaced, expired].filter(Boolean), confirm, dismiss, danger: replaced || expired || ['cancel', 'terminate'].includes(how), fields, act });
   if (done) toast(`${said} ${x.id}`);
   if (done && done.id !== x.id && location.hash === executionHref(x.id)) location.replace(executionHref(done.id)); // its record may be gone
   return done;

@@ -91,6 +91,7 @@ export const groups = {
     ['trigger_overlap', 'If it is triggered while it still runs', choice([['', 'As when it is due'], ...overlaps])],
     ['parallel', 'Attempts at once on each node', number, { hint: 'With it, triggers without a group run side by side, and none is skipped.' }],
     ['delivery', 'If its process dies', choice([['at_least_once', 'Repeat the attempt'], ['at_most_once', 'Do not repeat it']])],
+    ['expires', 'Expires after', duration, { placeholder: 'never', hint: 'No attempt starts later than this after its due time, not even a retry.' }],
     ['start_deadline', 'Give up if it cannot start within', duration, { placeholder: 'no limit' }],
     ['catch_up_window', 'Make up missed due times of the last', duration],
     ['priority', 'Priority', number, { placeholder: '0', hint: 'From -100 to 100. Higher starts first.' }],

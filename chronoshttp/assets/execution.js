@@ -94,6 +94,7 @@ function details(x) {
     late !== null && ['Late', span(Math.max(0, late))], took !== null && ['Duration', span(took)],
     (x.node || x.target) && ['Node', x.node || `for ${x.target}`],
     x.progress && ['Progress', [`${count(x.progress.done)}${x.progress.total ? ` of ${count(x.progress.total)}` : ''}, `, at(x.progress.at)]],
+    x.max_attempts > 0 && ['Own limit', plural(x.max_attempts, 'attempt')], x.timeout && ['Own timeout', x.timeout],
     x.has_checkpoint && !x.steps && ['Checkpoint', 'A further attempt continues from it'],
     x.actor && ['Requested by', x.actor], x.note && ['Note', x.note], x.canceled_by && ['Canceled by', x.canceled_by], x.redriven_by && ['Run again by', x.redriven_by],
     x.dismissed_by && ['Dismissed by', x.dismissed_by], ['Definition', `version ${x.version}, generation ${x.generation}`],

@@ -192,7 +192,7 @@ function definition(job, cluster) {
     d.payload_base64 && ['Payload', 'binary data'],
     ['Overlap', (d.overlap || 'skip, but late runs wait').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
     ['Retry', d.retry?.max_attempts > 1 ? `up to ${d.retry.max_attempts} attempts${d.retry.initial ? `, first after ${d.retry.initial}` : ''}` : 'none'],
-    policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
+    policy('Timeout', d.timeout), policy('Expires after', d.expires), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
     d.parallel && ['Parallel', `at most ${plural(d.parallel, 'attempt')} at once on each node; triggers without a group run side by side, oldest first`],
     d.concurrency && ['Concurrency', concurrency(d.concurrency)],
     d.placement && ['Placement', [d.placement.every_node && 'every node ', d.placement.sticky && 'preferably where it ran last ', d.placement.labels && pairs(d.placement.labels)]],

@@ -111,7 +111,7 @@ func dueText(at time.Time) string { return "due " + fromNow(at) }
 
 // shortReasons has a few words for the reasons of the API. "chronos why" has a sentence.
 var shortReasons = map[string]string{
-	"overlap": "earlier run unfinished", "paused": "job was paused", "deadline": "could not start in time", "window": "missed too long ago",
+	"overlap": "earlier run unfinished", "paused": "job was paused", "deadline": "could not start in time", "expired": "expired", "window": "missed too long ago",
 	"catch_up": "left out by the misfire policy", "catch_up_max": "too many were missed", "buffer": "too many were waiting", "edit": "job was changed",
 	"node": "no node for it", "restore": "backup was restored", "request": "somebody asked", "zone": "time zone has changed",
 	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row", "replaced": "a newer trigger replaced it",

@@ -447,7 +447,7 @@ func (e *explanation) aboutBacklog(described int) {
 
 // notRunReasons says for each reason why nothing ran at a due time.
 var notRunReasons = map[string]string{
-	"overlap": "an earlier run had not ended", "paused": "the job was paused", "deadline": "it could not start within start_deadline",
+	"overlap": "an earlier run had not ended", "paused": "the job was paused", "deadline": "it could not start within start_deadline", "expired": "it had expired",
 	"window": "it was missed for longer than catch_up_window", "catch_up": "no node could start it then, and the misfire policy left it out",
 	"catch_up_max": "more due times were missed than catch_up_max", "buffer": "too many runs were waiting", "edit": "the job was changed",
 	"node": "no node could run it", "restore": "a backup was restored", "request": "somebody skipped it", "zone": "new time-zone data moved it",

@@ -47,6 +47,24 @@ func TestPayloadsAndResults(t *testing.T) {
 	})
 }
 
+func TestLimitsOfJobsAndItems(t *testing.T) {
+	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
+		r.MustHandleAs("slow", rig.Busy(time.Hour))
+		job := must(c.Put(r.Ctx, chronosclient.Job{ID: "code", Handler: "slow", Expires: time.Minute}))
+		equal(t, "Expires", job.Expires, time.Minute)
+		equal(t, "a copy in More", string(job.More["expires"]), "")
+		x := must(c.Wait(r.Ctx, must(c.TriggerAll(r.Ctx, "code", []request{{MaxAttempts: 2, Timeout: time.Second}}))[0].ID))
+		equal(t, "own limits", fmt.Sprint(x.Status, " ", x.Attempt), "timed_out 2")
+		x = must(c.Wait(r.Ctx, must(c.Trigger(r.Ctx, "code", request{MaxAttempts: 10_000, Timeout: 2 * time.Minute})).ID))
+		equal(t, "beyond Expires", fmt.Sprint(x.Reason, " ", x.Attempt), "expired 1")
+		sent := b.requests
+		for _, bad := range []request{{MaxAttempts: -1}, {MaxAttempts: 10_001}, {Timeout: -1}, {Timeout: 1 << 62}} {
+			rig.WantError(t, errOf(c.TriggerAll(r.Ctx, "code", []request{{}, bad})), chronosclient.ErrInvalid)
+		}
+		equal(t, "requests", b.requests, sent)
+	})
+}
+
 func TestResultOfABusyJobStaysToBeRead(t *testing.T) {
 	alone(t, func(r *rig.Node, _ *balancer, c *chronosclient.Client) {
 		first := must(c.TriggerAll(r.Ctx, "job", make([]request, 1500)))[0]
