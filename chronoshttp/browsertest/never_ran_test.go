@@ -114,3 +114,22 @@ func TestResumeNamesAHoliday(t *testing.T) {
 	b.click(".head [aria-label^='Run late']")
 	b.has("dialog", "Run 2 due times now?")
 }
+
+func TestExpiredItemShowsItsLimits(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	st.start(t)(func(s *troubles.Service) {
+		s.MustPut(chronos.Job{ID: "code", Handler: "absent", Expires: time.Minute})
+		s.MustTrigger("code", chronos.TriggerRequest{MaxAttempts: 3, Timeout: 45 * time.Second})
+		s.Pass(2 * time.Minute)
+	})
+	b.open(st.base, "jobs/code")
+	b.has("main", "Expires after")
+	b.click("main a[href*='executions/code']")
+	for _, text := range []string{"(expired)", "3 attempts", "45s"} {
+		b.has("main", text)
+	}
+	b.click(".head [aria-label^='Run']")
+	b.has("dialog", "It has expired")
+	b.inspect("expired", 700)
+}

@@ -66,6 +66,8 @@ func reasonOf(x run) string {
 		return "its process ended"
 	case x.Reason == "replaced" && slices.Contains(unsuccessful, x.Status):
 		return strings.TrimSuffix("replaced since: "+firstLine(x.Error), ": ")
+	case x.Reason == "expired" && x.Error != "":
+		return "expired: " + firstLine(x.Error)
 	case x.Error != "" && x.Status != "lost" && slices.Contains(unsuccessful, x.Status):
 		return firstLine(x.Error)
 	case x.Missing != "": // what the run needs, such as `handler "report"`

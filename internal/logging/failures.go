@@ -63,11 +63,11 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed",
 			slog.String("advice", "fix the cause, then redrive the execution"))
 	case store.Status_STATUS_TIMED_OUT:
-		advice := slog.String("advice", "raise Job.Timeout or speed up the handler, then redrive the execution")
+		advice := "raise Job.Timeout or speed up the handler, then redrive the execution"
 		if x.Timeout != 0 {
-			advice = slog.String("advice", "speed up the handler and redrive the item, or trigger it with a longer TriggerRequest.Timeout")
+			advice = "speed up the handler and redrive the item, or trigger it with a longer TriggerRequest.Timeout"
 		}
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", advice)
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", slog.String("advice", advice))
 	case store.Status_STATUS_LOST:
 		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated",
 			slog.String("advice", "if its work was not done, redrive the execution"))
