@@ -116,11 +116,12 @@ type Options struct {
 	// in their contexts. See [Around].
 	Around []Around
 	// OnFailure is called for each execution that fails for good (StageFailed): by an error, a panic or a timeout,
-	// because it is lost with its process, or because Retry.MaxElapsed passes while it waits. One node calls it for
+	// because it is lost with its process, or because Retry.MaxElapsed or Job.Expires passes while it waits. One node calls it for
 	// each failure, so set it on all. Calls may be concurrent, and should be quick.
 	//
 	// x has its final Status and Reason, and no Payload. last.Err is never nil. A panic is logged.
-	// A crash can repeat or lose a call: see docs/handlers.md#report-failures-to-sentry.
+	// A crash can repeat or lose a call: see docs/handlers.md#report-failures-to-sentry. For work that must not be lost,
+	// use [TypedJob.AfterFailure].
 	OnFailure func(x Execution, last Attempt)
 	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
 	// state. Default: none.

@@ -95,7 +95,7 @@
 //   - Job.Overlap is for due times, and Job.TriggerOverlap for items. The second follows the first by default, but
 //     Define queues items if you set neither. Items without a group ignore both if the job has Parallel.
 //   - Job.StartDeadline limits the wait for the first attempt, Job.Timeout each attempt, and Retry.MaxElapsed all
-//     retries. Job.SucceedWithin only raises an alarm.
+//     retries. Job.Expires is the last time for any attempt. Job.SucceedWithin only raises an alarm.
 //   - [Scheduler.Jobs] and, for paging, [Scheduler.JobsAfter] select by a map of labels. [Scheduler.JobsMatching]
 //     selects by an expression, and [Scheduler.JobsWith] by a condition.
 //

@@ -12,7 +12,7 @@ import (
 func defineCleanUp(s *chronos.Scheduler, deleteExpired func(context.Context) error) *chronos.TypedJob[struct{}] {
 	return chronos.Define(s, chronos.Job{
 		ID: "clean-up", Schedule: chronos.Cron("CRON_TZ=Europe/Berlin 30 3 * * *"),
-		Timeout: time.Hour, Retry: chronos.Retry{MaxAttempts: 3, Initial: time.Minute},
+		Expires: time.Hour, Timeout: time.Hour, Retry: chronos.Retry{MaxAttempts: 3, Initial: time.Minute},
 	}, func(ctx context.Context, _ chronos.Execution, _ struct{}) error { return deleteExpired(ctx) })
 }
 
@@ -45,10 +45,11 @@ func Example_cleanUp() {
 // Mail is a payload. Its ID comes from your data, as "receipt/17" does from order 17.
 type Mail struct{ ID, Customer, Text string }
 
-func defineMail(s *chronos.Scheduler, sendMail func(context.Context, Mail) error) *chronos.TypedJob[Mail] {
+func defineMail(s *chronos.Scheduler, sendMail func(context.Context, Mail) error, markUndelivered func(context.Context, chronos.Execution, Mail) error) *chronos.TypedJob[Mail] {
 	mail := chronos.Define(s, chronos.Job{
 		ID: "mail", Parallel: 10, Timeout: time.Minute, Retry: chronos.Retry{MaxAttempts: 20},
 	}, func(ctx context.Context, _ chronos.Execution, m Mail) error { return sendMail(ctx, m) })
+	mail.AfterFailure(markUndelivered) // func(context.Context, chronos.Execution, Mail) error
 	return mail
 }
 
@@ -68,6 +69,9 @@ func Example_mailQueue() {
 	defer s.Close()
 	mail := defineMail(s, func(_ context.Context, m Mail) error {
 		fmt.Println("sending", m.ID)
+		return nil
+	}, func(_ context.Context, x chronos.Execution, m Mail) error {
+		fmt.Println(m.ID, "is undelivered:", x.Error)
 		return nil
 	})
 	go s.Run(ctx)

@@ -2,7 +2,6 @@ package chronos_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -76,47 +75,20 @@ func Example_approval() {
 	// expired <nil>
 }
 
-// defineRefund has refund called with the payload of each item of the job "order" that fails for good.
-func defineRefund(s *chronos.Scheduler, refund func(context.Context, chronos.Execution, string) error) {
-	retry := chronos.Retry{MaxAttempts: 50}
-	chronos.Define(s, chronos.Job{ID: "refund", Parallel: 10, Retry: retry}, refund)
-	job := chronos.Job{ID: "order-failed", Follow: chronos.Follow{Job: "order", On: chronos.FollowFailure}, Retry: retry}
-	chronos.Define(s, job, func(ctx context.Context, _ chronos.Execution, _ struct{}) error {
-		for failed, err := range chronos.Parents(ctx) { // several failures can share this execution
-			if err != nil {
-				return err
-			}
-			order, err := s.Payload(ctx, failed.ID)
-			if err != nil && !errors.Is(err, chronos.ErrNotFound) {
-				return err
-			}
-			if order == nil { // it was erased, or a redrive has succeeded
-				continue
-			}
-			if _, err := s.Trigger(ctx, "refund", chronos.TriggerRequest{Key: failed.ID, Payload: order}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
 // A refund after a final failure. Do not refund in the failing handler: after a timeout its context has ended, and
-// after a crash it may never run again. Here the job "order-failed" follows the failures of "order", and triggers one
-// refund for each, so that a failing refund holds up no other.
+// after a crash it may never run again.
 //
 // Let the refund ask your payment provider whether the order was charged, because a crash can come between the charge
 // and the record of its Step. Use the order's ID as the idempotency key. Do not redrive an order that was refunded,
 // because its saved steps say that it is paid.
 //
-// To hold refunds, pause "refund". Failures that arrive while "order-failed" is paused wait for RedriveAll with
-// NeverRan, so resume that job first after a restore with Hold. An order that a restore ends as lost gets no refund,
-// because it may have succeeded after the backup. Check such orders by hand.
+// To hold refunds, pause "order/AfterFailure". Failures that arrive meanwhile wait for RedriveAll with NeverRan, so resume
+// that job first after a restore with Hold. An order that a restore ends as lost gets no refund, because it may have
+// succeeded after the backup. Check such orders by hand.
 //
-// Only an order that was triggered with a payload gets a refund, so let a group's schedule trigger the order instead of
-// running it. A canceled order is not a failure. To refund it too, use FollowAny, and skip the parents that have
+// A canceled order is not a failure. To refund it too, define a job with FollowAny, and skip the parents that have
 // succeeded.
-func Example_refund() {
+func ExampleTypedJob_AfterFailure() {
 	refunded := make(chan string)
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
@@ -128,7 +100,7 @@ func Example_refund() {
 		<-ctx.Done() // the card is charged, and the warehouse does not answer
 		return ctx.Err()
 	})
-	defineRefund(s, func(_ context.Context, _ chronos.Execution, id string) error {
+	order.AfterFailure(func(_ context.Context, _ chronos.Execution, id string) error {
 		refunded <- id
 		return nil
 	})

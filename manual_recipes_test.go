@@ -273,7 +273,7 @@ func TestRefundExampleCoversEachKindOfFailure(t *testing.T) {
 		return rig.ErrBoom
 	}
 	refund := func(ctx context.Context, x chronos.Execution, fate string) error {
-		if x.Attempt == 1 {
+		if time.Since(x.EndedAt) < time.Minute {
 			return chronos.RetryAfter(2*time.Minute, rig.ErrBoom) // beyond the crash
 		}
 		chronos.SetOutput(ctx, []byte(fate))
@@ -283,7 +283,7 @@ func TestRefundExampleCoversEachKindOfFailure(t *testing.T) {
 		var order *chronos.TypedJob[string]
 		k := chronostest.New(t, chronostest.Options{OnDisk: true, Define: func(s *chronos.Scheduler) {
 			order = chronos.Define(s, chronos.Job{ID: "order", Parallel: 10, Timeout: 10 * time.Second, Retry: chronos.Retry{MaxAttempts: 2, MaxLost: 1}}, fulfill)
-			defineRefund(s, refund)
+			order.AfterFailure(refund)
 		}})
 		place := func(fates ...string) {
 			if _, err := order.TriggerAll(t.Context(), fates, nil); err != nil {
@@ -297,7 +297,7 @@ func TestRefundExampleCoversEachKindOfFailure(t *testing.T) {
 		k.Kill("node-1")
 		k.Restart("node-1")
 		k.Advance(5 * time.Minute)
-		rig.WantSame(t, "refunds", outputsOf(k, "refund"), []string{"crash", "error", "panic", "permanent", "timeout"})
+		rig.WantSame(t, "refunds", outputsOf(k, "order/AfterFailure"), []string{"crash", "error", "panic", "permanent", "timeout"})
 	})
 }
 

@@ -49,7 +49,10 @@ func withService(t *testing.T, name string, play func(*service)) {
 
 func (p *service) define(s *chronos.Scheduler) {
 	defineCleanUp(s, func(ctx context.Context) error { return p.effect(ctx, "clean-up", "delete") })
-	p.mail = defineMail(s, func(ctx context.Context, m Mail) error { return p.effect(ctx, "mail", m.ID) })
+	p.mail = defineMail(s, func(ctx context.Context, m Mail) error { return p.effect(ctx, "mail", m.ID) },
+		func(ctx context.Context, _ chronos.Execution, m Mail) error {
+			return p.effect(ctx, "undelivered", "marked "+m.ID)
+		})
 	p.bill = defineBill(s, func(ctx context.Context, customer, month string) error {
 		return p.effect(ctx, "bill", customer+" "+month)
 	})
@@ -199,9 +202,18 @@ func TestTaskCleanUp(t *testing.T) {
 			p.crash()
 			p.want(time.Minute, "clean-up", "delete", "delete")
 			p.AssertRan("clean-up", due)
+			p.AdvanceToDue("clean-up")
+			p.Kill("node-1")
+			p.Advance(2 * time.Hour)
+			p.Restart("node-1")
+			p.want(5*time.Hour, "clean-up", "delete")
+			p.wantFindings()
 		},
 		"an outage": func(p *service) {
 			p.outage(3*oneDay + 12*time.Hour)
+			p.want(time.Hour, "clean-up")
+			p.wantFindings()
+			p.outage(14 * time.Hour) // until 04:00 in Berlin
 			p.want(time.Minute, "clean-up", "delete")
 			p.wantFindings()
 		},
@@ -226,6 +238,7 @@ func TestTaskMailQueue(t *testing.T) {
 			p.want(0, "mail", "first", "other")
 			p.want(9*time.Hour, "mail", append(times(19, "first"), "second")...)
 			p.wantRetriesFor("mail", 4*time.Hour)
+			p.want(0, "undelivered", "marked first")
 			p.outage(29 * oneDay)
 			p.want(2*time.Hour, "mail")
 			p.wantFindings("failing")

@@ -18,3 +18,20 @@ func asynqAfter(s *chronos.Scheduler) {
 		return reportAs(ctx, args) // an invalid payload fails without a retry, and does not get here
 	})
 }
+
+type email struct{ ID, To string }
+
+// defineEmail takes the place of mux.HandleFunc("email:send", sendEmail).
+func defineEmail(s *chronos.Scheduler, sendEmail func(context.Context, chronos.Execution, email) error) *chronos.TypedJob[email] {
+	send := chronos.Define(s, chronos.Job{
+		ID: "email-send", Parallel: 10, // for the type "email:send"
+		Timeout: 30 * time.Minute, Retry: chronos.Retry{MaxAttempts: 26, Initial: 30 * time.Second, Max: 72 * time.Hour},
+	}, sendEmail)
+	return send
+}
+
+// enqueueEmail takes the place of client.Enqueue(task, asynq.TaskID(m.ID), asynq.MaxRetry(2)).
+func enqueueEmail(ctx context.Context, send *chronos.TypedJob[email], m email) (conflict bool, _ error) {
+	x, err := send.Trigger(ctx, m, chronos.TriggerRequest{Group: "email/" + m.ID, Unique: true, MaxAttempts: 3})
+	return x.Duplicate, err
+}

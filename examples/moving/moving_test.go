@@ -84,6 +84,27 @@ func TestAfter(t *testing.T) {
 	}
 }
 
+// As in asynq, an ID is taken only until its task is done.
+func TestTaskIDAfter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var send *chronos.TypedJob[email]
+		k := chronostest.New(t, chronostest.Options{Define: func(s *chronos.Scheduler) {
+			send = defineEmail(s, func(context.Context, chronos.Execution, email) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+		}})
+		for round := range 5 {
+			for _, want := range []bool{false, true} {
+				if conflict, err := enqueueEmail(t.Context(), send, email{ID: "digest"}); conflict != want || err != nil {
+					t.Errorf("round %d: conflict is %v, want %v: %v", round, conflict, want, err)
+				}
+			}
+			k.Advance(time.Minute)
+		}
+	})
+}
+
 // A crontab is taken over, with its environment and what its commands read.
 func TestCrontab(t *testing.T) {
 	t.Setenv("TZ", "UTC") // Windows has no name for its zone
