@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270103171711-be781ec89791
+require github.com/chronos-go/chronos v0.0.0-20270103193652-c5b68ed6cd1f
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
