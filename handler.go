@@ -229,13 +229,13 @@ func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt)
 	if err != nil {
 		return nil, fmt.Errorf("reading the checkpoint of the execution: %w", err)
 	}
-	c.countSaved(c.lastCheckpoint.GetData())
+	c.countSaved(len(c.lastCheckpoint.GetData()))
 	return c, nil
 }
 
 // countSaved counts a checkpoint or steps toward Options.PayloadMemory.
-func (c *handlerCall) countSaved(data []byte) {
-	allowance.ClaimOf(c.attempt).SetSize(len(c.attempt.Payload) + max(len(data), len(c.lastCheckpoint.GetData())))
+func (c *handlerCall) countSaved(size int) {
+	allowance.ClaimOf(c.attempt).SetSize(len(c.attempt.Payload) + max(size, len(c.lastCheckpoint.GetData())))
 }
 
 // revoked reports whether this node has lost the attempt.
@@ -315,7 +315,7 @@ func (c *handlerCall) newCheckpoint(number uint64, format uint32, data []byte) *
 // checkpoint commits a checkpoint, and retries while there is no leader. For steps, it also retries while the
 // disk is full, because an error would make a finished step run again, or end the execution.
 func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
-	c.countSaved(body.Data)
+	c.countSaved(int(body.Offset) + len(body.Data))
 	ctx, cancel := c.outliveAttemptBriefly(ctx)
 	defer cancel()
 	waitsForRoom := body.Format == store.FormatSteps

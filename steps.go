@@ -26,9 +26,8 @@ var ErrSleeping = errs.ErrSleeping
 // restore, they get new IDs: use Execution.Key or an ID from the payload then.
 //
 // Steps are found by name, so a release may add, remove and reorder them. A name has at most 128 bytes, and the
-// dashboard shows it. An execution has at most 1,000 steps and sleeps, with 256 KiB in all. Saving a step
-// writes all earlier steps again. The result is stored as JSON, and even the first call returns the decoded
-// copy. Use struct{} for a step without a result.
+// dashboard shows it. An execution has at most 1,000 steps and sleeps, with 256 KiB in all. The result is stored as
+// JSON, and even the first call returns the decoded copy. Use struct{} for a step without a result.
 //
 // An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. If the handler
 // has a plan for an outcome, such as a declined card, return that outcome as the step's result and not as its error.
@@ -142,10 +141,13 @@ func (s *Scheduler) stepsNode() steps.Node {
 		RaiseLevel: func(ctx context.Context) error {
 			return s.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"})
 		},
-		Save: func(ctx context.Context, number uint64, data []byte) error {
+		Save: func(ctx context.Context, number uint64, offset int, data []byte) error {
 			c := callOf(ctx)
-			return c.checkpoint(c.ctx, c.newCheckpoint(number, store.FormatSteps, data))
+			body := c.newCheckpoint(number, store.FormatSteps, data)
+			body.Offset = uint32(offset)
+			return c.checkpoint(c.ctx, body)
 		},
+		CanAppend:   func() bool { return s.node.Level() >= raftfsm.Level9 },
 		SleepUntil:  func(ctx context.Context, until int64) error { return agent.SleepUntil(callOf(ctx).attempt, until) },
 		NoteKept:    func(ctx context.Context, names []string) { agent.NoteKeptSteps(callOf(ctx).attempt, names) },
 		Invalid:     invalid,

@@ -181,7 +181,7 @@ func (c *backupCheck) checkReferences(key []byte, m Message) error {
 	case prefixBackfills:
 		return c.checkJobOfBackfill(key)
 	case prefixCheckpoints:
-		return c.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint)
+		return c.checkCheckpoint(key, m.(*Checkpoint))
 	case prefixLogs:
 		return c.checkExecutionHas(prefixLogs, key, (*Execution).GetHasLogs)
 	case prefixPayloads:
@@ -265,6 +265,26 @@ func (c *backupCheck) checkJobOfBackfill(key []byte) error {
 		return damage.Errorf("record %q: there is no such job", key)
 	}
 	return err
+}
+
+// checkCheckpoint checks that a checkpoint has its execution and its parts, or that a part has its checkpoint.
+func (c *backupCheck) checkCheckpoint(key []byte, saved *Checkpoint) error {
+	job, rest, err := parseJobKey(prefixCheckpoints, key)
+	if err != nil {
+		return fmt.Errorf("record %q: %w", key, err)
+	}
+	exec, part, isPart := strings.Cut(rest, "\x00")
+	if isPart {
+		head, err := c.r.CheckpointHead(job, exec)
+		if err == nil && (len(part) != 4 || binary.BigEndian.Uint32([]byte(part)) >= head.GetParts()) {
+			err = damage.Errorf("record %q: its checkpoint does not have it", key)
+		}
+		return err
+	}
+	if _, err := c.r.withParts(job, exec, saved); err != nil {
+		return err
+	}
+	return c.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint)
 }
 
 // checkExecutionHas checks a checkpoint or log with the key {prefix}{job}/{exec}. Its

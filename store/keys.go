@@ -364,6 +364,11 @@ func checkpointKey(job, exec string) []byte {
 	return append(jobPrefix(prefixCheckpoints, job), exec...)
 }
 
+// checkpointPartKey returns the key checkpoints/{job}/{exec}/{part}. Parts count from 0.
+func checkpointPartKey(job, exec string, part uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(checkpointKey(job, exec), 0), part)
+}
+
 // logsKey returns the key logs/{job}/{exec}.
 func logsKey(job, exec string) []byte { return append(jobPrefix(prefixLogs, job), exec...) }
 

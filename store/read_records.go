@@ -346,11 +346,6 @@ func LeftToDelete(st *Schedule) uint64 {
 	return Unfinished(st) + st.GetPausedGroups() + st.GetGroupSchedules()
 }
 
-// Checkpoint reads checkpoints/{job}/{exec}.
-func (r records) Checkpoint(job, exec string) (*Checkpoint, error) {
-	return read[Checkpoint](r.src, checkpointKey(job, exec))
-}
-
 // Logs reads logs/{job}/{exec}.
 func (r records) Logs(job, exec string) (*Logs, error) {
 	return read[Logs](r.src, logsKey(job, exec))

@@ -61,6 +61,8 @@ type (
 	OwnFailure = record.OwnFailure
 	// Step is a step that a handler has finished, or a sleep that it has begun.
 	Step = record.Step
+	// StepChange is a step that was appended to a checkpoint.
+	StepChange = record.StepChange
 	// StepError is the permanent error of a step.
 	StepError = record.StepError
 	// BareKey is an idempotency key that has outlived the record of its success.

@@ -7,8 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The formats of a checkpoint's data. The state machine does not read the data, so a new format needs no
-// feature level.
+// The formats of a checkpoint's data.
 const (
 	FormatOpaque uint32 = 0 // only the handler knows its meaning
 	FormatSteps  uint32 = 1 // a Steps message
@@ -26,14 +25,53 @@ func StepsOf(c *Checkpoint) (*Steps, error) {
 	if err := proto.Unmarshal(c.Data, steps); err != nil {
 		return nil, fmt.Errorf("%w: the steps of an execution: %v", ErrCorrupt, err)
 	}
+	if len(steps.Changes) > 0 {
+		applyChanges(steps)
+	}
 	names := make(map[string]bool, len(steps.List))
 	for i, step := range steps.List {
-		if step.Name == "" || names[step.Name] {
+		if step.GetName() == "" || names[step.Name] {
 			return nil, fmt.Errorf("%w: step %d of an execution has no name of its own", ErrCorrupt, i+1)
 		}
 		names[step.Name] = true
 	}
 	return steps, nil
+}
+
+// applyChanges moves Changes into the other fields.
+func applyChanges(steps *Steps) {
+	all := slices.Concat(steps.List, steps.Unhandled)
+	places := make(map[string]int, len(all)+len(steps.Changes))
+	for i, step := range all {
+		places[step.Name] = i
+	}
+	replaced := map[*Step]bool{}
+	for _, change := range steps.Changes {
+		i, exists := places[change.Step.GetName()]
+		if exists && change.KeepsPlace {
+			all[i] = change.Step
+			continue
+		}
+		if exists {
+			replaced[all[i]] = true
+		}
+		places[change.Step.GetName()] = len(all)
+		all = append(all, change.Step)
+	}
+	all = slices.DeleteFunc(all, func(step *Step) bool { return replaced[step] })
+	steps.List, steps.Unhandled = setUnhandledApart(all)
+	steps.Changes = nil
+}
+
+func setUnhandledApart(all []*Step) (list, unhandled []*Step) {
+	for _, step := range all {
+		if step.GetError() != nil && !step.Error.Handled {
+			unhandled = append(unhandled, step)
+		} else {
+			list = append(list, step)
+		}
+	}
+	return list, unhandled
 }
 
 // FailedStep returns the record of a step that has failed for good. Its result is not JSON, so that a release
@@ -77,17 +115,17 @@ func StepsToContinue(c *Checkpoint, redrive LastRedrive) (*Steps, error) {
 func EncodeSteps(steps *Steps) ([]byte, error) {
 	out := &Steps{}
 	out.ProtoReflect().SetUnknown(steps.ProtoReflect().GetUnknown())
-	for _, step := range steps.List {
-		if step.Error != nil {
-			out.OwnFailure = &OwnFailure{} // without it, a node of feature level 8 may repeat the step in its first redrive
-		}
-		if step.Error != nil && !step.Error.Handled {
-			out.Unhandled = append(out.Unhandled, step)
-		} else {
-			out.List = append(out.List, step)
-		}
+	out.List, out.Unhandled = setUnhandledApart(steps.List)
+	if slices.ContainsFunc(steps.List, func(step *Step) bool { return step.Error != nil }) {
+		out.OwnFailure = &OwnFailure{} // without it, a node of feature level 8 may repeat the step in its first redrive
 	}
 	return proto.Marshal(out)
+}
+
+// EncodeStepChanges returns what to append to the data of a checkpoint with steps. Protobuf reads two messages in a row
+// as one.
+func EncodeStepChanges(changes []*StepChange) ([]byte, error) {
+	return (&Steps{Changes: changes}).MarshalVT()
 }
 
 // WokenFrom returns the end of the sleep from which an execution continues, given that its next attempt is due.

@@ -51,6 +51,8 @@ func TestStepsOfOtherCheckpoints(t *testing.T) {
 func FuzzStepsOf(f *testing.F) {
 	f.Add(stepsCheckpoint(f, FormatSteps, goldenSteps).Data)
 	f.Add(stepsCheckpoint(f, FormatSteps, "0a050a01617801"+"7802").Data) // with fields of a later release
+	changes, _ := EncodeStepChanges([]*StepChange{{Step: &Step{Name: "a"}}, {Step: &Step{Name: "b"}}, {Step: &Step{Name: "a"}, KeepsPlace: true}})
+	f.Add(changes)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		steps, err := StepsOf(&Checkpoint{Format: FormatSteps, Data: data})
 		if err != nil {
@@ -66,6 +68,28 @@ func FuzzStepsOf(f *testing.F) {
 			t.Errorf("%v is read again as %v (%v)", steps, again, err)
 		}
 	})
+}
+
+func TestAppendedStepsKeepTheirOrder(t *testing.T) {
+	data, err := EncodeSteps(&Steps{List: []*Step{{Name: "sleep"}, FailedStep("again", 1, &StepError{Handled: true}), FailedStep("card", 2, &StepError{})}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes, err := EncodeStepChanges([]*StepChange{
+		{Step: FailedStep("card", 2, &StepError{Handled: true}), KeepsPlace: true}, {Step: &Step{Name: "again"}},
+		{Step: FailedStep("wallet", 3, &StepError{})}, {Step: &Step{Name: "sleep", Over: true}, KeepsPlace: true},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := StepsOf(&Checkpoint{Format: FormatSteps, Data: append(data, changes...)})
+	want := &Steps{
+		List:      []*Step{{Name: "sleep", Over: true}, FailedStep("card", 2, &StepError{Handled: true}), {Name: "again"}},
+		Unhandled: []*Step{FailedStep("wallet", 3, &StepError{})}, OwnFailure: &OwnFailure{},
+	}
+	if err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v (%v)", got, err)
+	}
 }
 
 // A release that stores no errors reads only List, and takes a result that is empty or JSON for a success.

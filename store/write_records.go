@@ -183,14 +183,6 @@ func (t *Tx) PutResults(index uint64, a *Answers) error { return t.Put(resultKey
 // DeleteResults removes results/{index}.
 func (t *Tx) DeleteResults(index uint64) error { return t.Delete(resultKey(index)) }
 
-// PutCheckpoint writes checkpoints/{job}/{exec}.
-func (t *Tx) PutCheckpoint(job, exec string, c *Checkpoint) error {
-	return t.Put(checkpointKey(job, exec), c)
-}
-
-// DeleteCheckpoint removes checkpoints/{job}/{exec}.
-func (t *Tx) DeleteCheckpoint(job, exec string) error { return t.Delete(checkpointKey(job, exec)) }
-
 // PutLogs writes logs/{job}/{exec}.
 func (t *Tx) PutLogs(job, exec string, l *Logs) error { return t.Put(logsKey(job, exec), l) }
 

@@ -38,7 +38,7 @@ func (r *results) warnIfInterruptedOften(job, exec string, res dispatch.Result) 
 	}
 	saved := false
 	_ = r.a.node.Store().View(func(read *store.Reader) error { // after an error, the warning is the safe side
-		c, err := read.Checkpoint(job, exec)
+		c, err := read.CheckpointHead(job, exec)
 		saved = c.GetToken() == res.Token
 		return err
 	})

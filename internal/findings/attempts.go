@@ -158,7 +158,7 @@ func (l *look) lastCheckpoint(x *execution) int64 {
 	if !x.HasCheckpoint {
 		return 0
 	}
-	checkpoint, err := l.r.Checkpoint(x.job.id, x.key)
+	checkpoint, err := l.r.CheckpointHead(x.job.id, x.key)
 	l.noteRead(err)
 	return checkpoint.GetAt()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -19,8 +18,8 @@ import (
 // stepError is the Permanent error of a step, as the handler gets it.
 type stepError struct {
 	text     string
-	original error       // nil if the step has failed in an earlier attempt
-	mu       *sync.Mutex // of the Runner; it guards step
+	original error   // nil if the step has failed in an earlier attempt
+	runner   *Runner // its lock guards step
 	step     *store.Step
 
 	call       int  // its index in Runner.inVain
@@ -37,13 +36,14 @@ func (e *stepError) Is(target error) bool {
 		return other.step.Name == e.step.Name
 	}
 	matches := errors.Is(e.original, target)
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.runner.mu.Lock()
+	defer e.runner.mu.Unlock()
 	if e.original == nil {
 		return storederr.Is(e.step.Error, target)
 	}
 	if matches {
 		storederr.AddMatch(e.step.Error, target)
+		e.runner.noteChange(e.step)
 	}
 	return matches
 }
@@ -52,13 +52,14 @@ func (e *stepError) Is(target error) bool {
 // save, because the handler may choose its path by them.
 func (e *stepError) As(target any) bool {
 	matches := errors.As(e.original, target)
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.runner.mu.Lock()
+	defer e.runner.mu.Unlock()
 	if e.original == nil {
 		return storederr.As(e.step.Error, target)
 	}
 	if matches {
 		storederr.AddValue(e.step.Error, target)
+		e.runner.noteChange(e.step)
 	}
 	return matches
 }
@@ -103,7 +104,7 @@ func (r *Runner) failuresOf(name string) (calls int32, handled bool) {
 func (r *Runner) errorOf(step *store.Step, original error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := &stepError{text: step.Error.Text, original: original, mu: &r.mu, step: step}
+	err := &stepError{text: step.Error.Text, original: original, runner: r, step: step}
 	if original != nil {
 		err.text = original.Error()
 	}
@@ -171,6 +172,7 @@ func (r *Runner) setHandled(handled bool, applies func(*stepError) bool) error {
 		for _, e := range changing {
 			e.step.Error.Handled = handled
 			e.step.Error.Attempt = r.Attempt.Number
+			r.noteChange(e.step)
 		}
 		return nil
 	})

@@ -19,6 +19,8 @@ type stepCall struct {
 	failures int32       // how many calls in this attempt have returned a stored error
 	index    int         // of its newest call, in Runner.inVain
 	called   bool        // in this attempt
+	size     int         // what saved adds to Runner.size
+	changed  bool        // saved is in Runner.changes
 }
 
 // begin reserves a name for a step or a sleep. It returns what an earlier attempt has saved under it, nil if nothing.

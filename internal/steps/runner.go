@@ -2,7 +2,7 @@
 // attempt's end. It must not know jobs, other executions, or how a checkpoint reaches the log, and it asks the scheduler
 // only for what Node and Attempt list. The comments of chronos.Step and chronos.Sleep have the rules that users see.
 //
-// Each load and save goes through save.go, which keeps all steps together in one checkpoint.
+// All steps of an execution are in its checkpoint: list.go keeps them in memory, and save.go writes them.
 //
 // A step can fail with an error of this package, so the names of its error types are stored (package storederr). Do not
 // rename them.
@@ -24,8 +24,11 @@ type Node struct {
 	Now func() time.Time
 	// RaiseLevel makes sure of the feature level that steps need, and gives up soon.
 	RaiseLevel func(ctx context.Context) error
-	// Save returns when data is on disk as the execution's checkpoint, unless one with a higher number is there.
-	Save func(ctx context.Context, number uint64, data []byte) error
+	// Save returns when data is on disk in the execution's checkpoint, unless one with a higher number is there. With offset
+	// 0, data replaces the checkpoint. Otherwise it is appended to one of that size, or Save returns ErrConflict.
+	Save func(ctx context.Context, number uint64, offset int, data []byte) error
+	// CanAppend reports whether the feature level allows an offset.
+	CanAppend func() bool
 	// SleepUntil returns the error with which the attempt lets its execution sleep.
 	SleepUntil func(ctx context.Context, until int64) error
 	// NoteKept notes the steps that have given the handler their errors from before the redrive.
@@ -58,7 +61,11 @@ type Runner struct {
 
 	mu           sync.Mutex
 	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
-	saves        uint64               // how many checkpoints the Runner has made
+	size         int                  // of saved, when it is encoded
+	changes      []*store.StepChange  // of saved, since the last save has begun
+	open, newest *save                // the save that will have these changes, if any; and the last of all
+	saves        uint64               // how many have begun
+	stored       int                  // the size of the checkpoint after the last save; 0 if the next must replace it
 	byName       map[string]*stepCall // the saved steps, and those that run
 	failed       []*stepError         // the stored errors that the handler has got
 	kept         []string             // the names of those that are from before the last redrive

@@ -34,6 +34,7 @@ type execution struct {
 	redrive           store.LastRedrive
 	wokenFrom         int64
 	levelErr, saveErr error
+	cannotAppend      bool
 
 	ran        []string // the steps whose functions the current attempt has called
 	kept       []string
@@ -42,6 +43,7 @@ type execution struct {
 	disk       sync.Mutex
 	checkpoint *store.Checkpoint
 	number     uint64 // of the checkpoint, in the current attempt
+	written    int    // bytes, in all attempts
 }
 
 // newExecution begins the first attempt of an execution.
@@ -62,6 +64,7 @@ func (x *execution) nextAttempt() {
 			Now:        func() time.Time { return x.clock },
 			RaiseLevel: func(context.Context) error { return x.levelErr },
 			Save:       x.save,
+			CanAppend:  func() bool { return !x.cannotAppend },
 			SleepUntil: func(_ context.Context, until int64) error {
 				x.sleepUntil = until
 				return errAsleep
@@ -84,14 +87,22 @@ func invalid(field, format string, args ...any) error {
 	return fmt.Errorf("%w %s: %s", errs.ErrInvalid, field, fmt.Sprintf(format, args...))
 }
 
-func (x *execution) save(_ context.Context, number uint64, data []byte) error {
+func (x *execution) save(_ context.Context, number uint64, offset int, data []byte) error {
 	x.disk.Lock()
 	defer x.disk.Unlock()
-	if x.saveErr == nil && number > x.number {
-		x.number = number
-		x.checkpoint = &store.Checkpoint{Format: store.FormatSteps, Data: data}
+	old := x.checkpoint.GetData()
+	switch {
+	case x.saveErr != nil || number <= x.number:
+		return x.saveErr
+	case offset > 0 && x.cannotAppend:
+		x.t.Error("a save appends below its feature level")
+	case offset > 0 && offset != len(old):
+		return errs.ErrConflict
 	}
-	return x.saveErr
+	x.number = number
+	x.written += len(data)
+	x.checkpoint = &store.Checkpoint{Format: store.FormatSteps, Attempt: x.Attempt.Number, Data: slices.Concat(old[:offset], data)}
+	return nil
 }
 
 // end ends the attempt with the error of its handler, and returns the attempt's result.

@@ -1,35 +1,23 @@
 package steps
 
 import (
+	"errors"
 	"fmt"
-	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/store"
 )
 
-// All steps of an execution are in one checkpoint, so each save writes them all, and an attempt has either steps or
-// checkpoints of its own.
+// A save appends the changes of the steps to the execution's checkpoint. In doubt about what is on disk, it writes all
+// steps instead. One save runs at a time, and the steps that end meanwhile share the next.
 
-// maxBytes is how large the steps of an execution may be together: as large as any checkpoint.
-const maxBytes = 256 << 10
+// maxStored bounds a checkpoint with the changes that later ones have replaced.
+const maxStored = maxBytes + maxBytes/2
 
-// loadOnce reads the steps of earlier attempts. The caller holds r.mu.
-func (r *Runner) loadOnce() (err error) {
-	if r.saved != nil {
-		return nil
-	}
-	if r.saved, err = store.StepsToContinue(r.Attempt.Checkpoint, r.Attempt.Redrive); err != nil {
-		return errs.Translate(err)
-	}
-	r.byName = make(map[string]*stepCall, len(r.saved.List))
-	for _, step := range r.saved.List {
-		r.byName[step.Name] = &stepCall{saved: step}
-	}
-	return nil
+// A save is one write of the checkpoint.
+type save struct {
+	done chan struct{}
+	err  error // set before done is closed
 }
 
 // saveStep adds a step to the others, and returns when they are on disk.
@@ -37,57 +25,69 @@ func (r *Runner) saveStep(step *store.Step) error {
 	return r.saveSteps(func() error { return r.add(step) })
 }
 
-// add adds a step, in place of an error under its name. The caller holds r.mu.
-func (r *Runner) add(step *store.Step) error {
-	call := r.byName[step.Name]
-	before := r.saved.List
-	r.saved.List = slices.DeleteFunc(slices.Clone(before), func(old *store.Step) bool { return old == call.saved })
-	r.saved.List = append(r.saved.List, step)
-	size := proto.Size(r.saved)
-	if size > maxBytes {
-		r.shortenErrors()
-		size = proto.Size(r.saved)
-	}
-	if size > maxBytes {
-		r.saved.List = before
-		return r.mistake(step.Name, "cannot be saved: with it, the steps have %d bytes, and at most %d are allowed; "+
-			"store large results elsewhere, and return their IDs", size, maxBytes)
-	}
-	call.saved = step
-	return nil
-}
-
-// shortenErrors makes room for further steps. The caller holds r.mu.
-func (r *Runner) shortenErrors() {
-	for _, step := range r.saved.List {
-		if step.Error != nil {
-			storederr.Shorten(step.Error)
-		}
-	}
-}
-
-// saveSteps changes the steps, and returns when they are on disk. It uses the context of the attempt, because
-// a step's effect has happened, also if the context of its caller has ended.
+// saveSteps changes the steps, and returns when they are on disk. change runs under r.mu.
 func (r *Runner) saveSteps(change func() error) error {
-	number, data, err := r.checkpointAfter(change)
-	if err != nil {
+	r.mu.Lock()
+	if err := change(); err != nil {
+		r.mu.Unlock()
 		return err
 	}
-	if err := r.Node.Save(r.Attempt.Context, number, data); err != nil {
-		return fmt.Errorf("saving steps: %w", err)
+	if shared := r.open; shared != nil {
+		r.mu.Unlock()
+		<-shared.done
+		return shared.err
 	}
-	return nil
+	own := &save{done: make(chan struct{})}
+	before := r.newest
+	r.open = own
+	r.newest = own
+	r.mu.Unlock()
+
+	if before != nil {
+		<-before.done
+	}
+	err := r.write(own)
+	if errors.Is(err, errs.ErrConflict) { // the checkpoint is another than the attempt has read, so it is replaced
+		err = r.write(own)
+	}
+	if err != nil {
+		own.err = fmt.Errorf("saving steps: %w", err)
+	}
+	close(own.done)
+	return own.err
 }
 
-// checkpointAfter changes the steps, and returns a checkpoint with all of them. It numbers the checkpoint under the
-// same lock, so a higher number always has the newer steps, and checkpoints may be committed in any order.
-func (r *Runner) checkpointAfter(change func() error) (number uint64, data []byte, err error) {
+// write carries out a save. It uses the context of the attempt, because a step's effect has happened, also if the context
+// of its caller has ended.
+func (r *Runner) write(s *save) error {
+	number, offset, data, err := r.encode(s)
+	if err == nil {
+		err = r.Node.Save(r.Attempt.Context, number, offset, data)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := change(); err != nil {
-		return 0, nil, err
+	r.stored = offset + len(data)
+	if err != nil { // it may have been stored, or may still be
+		r.stored = 0
+	}
+	return err
+}
+
+// encode closes a save for further changes, and returns the arguments of Node.Save.
+func (r *Runner) encode(s *save) (number uint64, offset int, data []byte, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open == s {
+		r.open = nil
+	}
+	r.saves++
+	changes := r.takeChanges()
+	if r.stored > 0 && r.Node.CanAppend() {
+		data, err = store.EncodeStepChanges(changes)
+		if r.stored+len(data) <= maxStored {
+			return r.saves, r.stored, data, err
+		}
 	}
 	data, err = store.EncodeSteps(r.saved)
-	r.saves++
-	return r.saves, data, err
+	return r.saves, 0, data, err
 }

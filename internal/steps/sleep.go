@@ -59,7 +59,10 @@ func (r *Runner) sleep(ctx context.Context, name string, d time.Duration) error 
 func (r *Runner) passSleep(sleep *store.Step, now int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	sleep.Over = sleep.Over || sleep.Until <= now || sleep.Until == r.Attempt.WokenFrom
+	if !sleep.Over && (sleep.Until <= now || sleep.Until == r.Attempt.WokenFrom) {
+		sleep.Over = true
+		r.noteChange(sleep)
+	}
 	return sleep.Over
 }
 

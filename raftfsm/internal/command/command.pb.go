@@ -4948,6 +4948,7 @@ type Checkpoint struct {
 	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"` // 1, 2, ... within the attempt
 	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
 	Format        uint32                 `protobuf:"varint,6,opt,name=format,proto3" json:"format,omitempty"` // as in the record; from feature level 6 on
+	Offset        uint32                 `protobuf:"varint,7,opt,name=offset,proto3" json:"offset,omitempty"` // data is appended to a checkpoint of this size; 0 = it replaces any. From feature level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5020,6 +5021,13 @@ func (x *Checkpoint) GetData() []byte {
 func (x *Checkpoint) GetFormat() uint32 {
 	if x != nil {
 		return x.Format
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
 	}
 	return 0
 }
@@ -6421,7 +6429,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05actor\x18\x03 \x01(\bR\x05actor\"D\n" +
 	"\fErasedParent\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\x96\x01\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xae\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
@@ -6429,7 +6437,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\fR\x04data\x12\x16\n" +
-	"\x06format\x18\x06 \x01(\rR\x06format\"\xbe\x01\n" +
+	"\x06format\x18\x06 \x01(\rR\x06format\x12\x16\n" +
+	"\x06offset\x18\a \x01(\rR\x06offset\"\xbe\x01\n" +
 	"\x0eReportProgress\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

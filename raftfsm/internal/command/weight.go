@@ -108,6 +108,8 @@ func Weight(c *Command, commandBytes int) int {
 		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 || c.GetReportProgress().GetLog() != nil {
 			n += weightOfBytes(earlierLogsBytes) // the logs of earlier attempts are written again
 		}
+	case *Command_Checkpoint:
+		n += weightPerRun + weightOfBytes(commandBytes+min(int(b.Checkpoint.GetOffset()), store.CheckpointPartSize))
 	default:
 		n += weightPerRun + weightOfBytes(commandBytes)
 	}

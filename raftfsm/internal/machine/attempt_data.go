@@ -108,23 +108,34 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 	if !isCurrentAttempt(x, c.Token) {
 		return fenced(c.Token), nil
 	}
+	var old *store.Checkpoint
 	if x.HasCheckpoint {
-		old, err := e.tx.Checkpoint(c.Job, c.Execution)
-		if err != nil {
+		if old, err = e.tx.CheckpointHead(c.Job, c.Execution); err != nil {
 			return nil, err
 		}
 		if old.GetToken() == c.Token && old.GetNumber() >= c.Number { // a newer call has overtaken this one
 			return &command.Result{}, nil
 		}
 	}
+	appends := c.Offset > 0
+	if appends && (store.CheckpointSize(old) != int(c.Offset) || old.Format != c.Format) {
+		return conflict("execution %s is %s, but has another checkpoint than its attempt has read", store.JoinID(c.Job, c.Execution), x.Status), nil
+	}
 	saved := &store.Checkpoint{Data: c.Data, At: e.now, Version: x.Version, Attempt: x.Attempts, Token: c.Token, Number: c.Number, Format: c.Format}
-	onlySlept := x.Superseded && e.follows(sleepingIsNoProgress) && hasOnlySleeps(saved)
+	keepsWork := appends && !x.OnlySlept
+	onlySlept := x.Superseded && e.follows(sleepingIsNoProgress) && !keepsWork && hasOnlySleeps(saved)
 	if !x.HasCheckpoint || x.OnlySlept != onlySlept {
 		x.HasCheckpoint = true
 		x.OnlySlept = onlySlept
 		if err := e.tx.PutExecution(c.Job, c.Execution, x); err != nil {
 			return nil, err
 		}
+	}
+	if appends {
+		return &command.Result{Changed: true}, e.tx.AppendCheckpoint(c.Job, c.Execution, old, saved)
+	}
+	if err := e.tx.DeleteCheckpointParts(c.Job, c.Execution, old); err != nil {
+		return nil, err
 	}
 	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, saved)
 }
@@ -161,11 +172,14 @@ func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution)
 		return nil
 	}
 	x.HasCheckpoint = false
-	c, err := e.tx.Checkpoint(job.id, exec)
+	head, err := e.tx.CheckpointHead(job.id, exec)
 	if err != nil {
 		return err
 	}
-	e.removedBytes += len(c.GetData()) // counts against the limits of this log entry
+	e.removedBytes += store.CheckpointSize(head) // counts against the limits of this log entry
+	if err := e.tx.DeleteCheckpointParts(job.id, exec, head); err != nil {
+		return err
+	}
 	return e.tx.DeleteCheckpoint(job.id, exec)
 }
 

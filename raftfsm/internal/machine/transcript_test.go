@@ -329,6 +329,14 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{
 			Job: job, Execution: exec, Token: p.execution(job, exec).GetToken(), Number: uint64(len(steps.List)), Format: store.FormatSteps, Data: data,
 		}}}
+	case "add-step": // as=step or sleep, name=, number=, and the checkpoint's size as offset=
+		step := map[string]*store.Step{"step": {}, "sleep": {Until: 1}}[a["as"]]
+		step.Name = a["name"]
+		data, _ := store.EncodeStepChanges([]*store.StepChange{{Step: step}})
+		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{
+			Job: job, Execution: exec, Token: p.execution(job, exec).GetToken(), Number: uint64(p.int(a, "number")), Format: store.FormatSteps,
+			Offset: uint32(p.int(a, "offset")), Data: data,
+		}}}
 	case "check-rate":
 		key := store.GroupRateKey(store.GroupID{Job: job, Name: a["group"], Node: a["target"]})
 		return &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: key, At: p.at(a, "at")}}}

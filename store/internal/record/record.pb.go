@@ -4647,14 +4647,17 @@ func (x *AttemptLog) GetTruncated() bool {
 
 // Checkpoint is the record checkpoints/{job}/{exec}: how far an execution has come, for its next attempt.
 type Checkpoint struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // job version of the attempt that saved it
-	Attempt       int32                  `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	Token         uint64                 `protobuf:"varint,5,opt,name=token,proto3" json:"token,omitempty"`
-	Number        uint64                 `protobuf:"varint,6,opt,name=number,proto3" json:"number,omitempty"` // of the calls of that attempt, so that a delayed one does not replace a newer one
-	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"` // of the data: 0 = the handler's own, 1 = Steps. From feature level 6 on
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Data    []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	At      int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
+	Version uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // job version of the attempt that saved it
+	Attempt int32                  `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Token   uint64                 `protobuf:"varint,5,opt,name=token,proto3" json:"token,omitempty"`
+	Number  uint64                 `protobuf:"varint,6,opt,name=number,proto3" json:"number,omitempty"` // of the calls of that attempt, so that a delayed one does not replace a newer one
+	Format  uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"` // of the data: 0 = the handler's own, 1 = Steps. From feature level 6 on
+	// From feature level 9 on.
+	Parts         uint32 `protobuf:"varint,8,opt,name=parts,proto3" json:"parts,omitempty"`                          // records of their own, whose data comes before this one's
+	PartsSize     uint32 `protobuf:"varint,9,opt,name=parts_size,json=partsSize,proto3" json:"parts_size,omitempty"` // of that data
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4738,12 +4741,27 @@ func (x *Checkpoint) GetFormat() uint32 {
 	return 0
 }
 
+func (x *Checkpoint) GetParts() uint32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetPartsSize() uint32 {
+	if x != nil {
+		return x.PartsSize
+	}
+	return 0
+}
+
 // Steps is the data of a checkpoint that has format 1. A handler writes back the fields that it does not know.
 type Steps struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`           // oldest first; each name occurs once
 	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"` // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
 	OwnFailure    *OwnFailure            `protobuf:"bytes,3,opt,name=own_failure,json=ownFailure,proto3" json:"own_failure,omitempty"`
+	Changes       []*StepChange          `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"` // since the other fields were written, oldest first. From feature level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4799,6 +4817,66 @@ func (x *Steps) GetOwnFailure() *OwnFailure {
 	return nil
 }
 
+func (x *Steps) GetChanges() []*StepChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// StepChange replaces the step of its name, if there is one.
+type StepChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          *Step                  `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	KeepsPlace    bool                   `protobuf:"varint,2,opt,name=keeps_place,json=keepsPlace,proto3" json:"keeps_place,omitempty"` // else it is the newest step
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepChange) Reset() {
+	*x = StepChange{}
+	mi := &file_store_record_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepChange) ProtoMessage() {}
+
+func (x *StepChange) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
+func (*StepChange) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *StepChange) GetStep() *Step {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
+func (x *StepChange) GetKeepsPlace() bool {
+	if x != nil {
+		return x.KeepsPlace
+	}
+	return false
+}
+
 // OwnFailure is what the release of feature level 8 notes about a handler's error. Later releases write it empty.
 type OwnFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4814,7 +4892,7 @@ type OwnFailure struct {
 
 func (x *OwnFailure) Reset() {
 	*x = OwnFailure{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +4904,7 @@ func (x *OwnFailure) String() string {
 func (*OwnFailure) ProtoMessage() {}
 
 func (x *OwnFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +4917,7 @@ func (x *OwnFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
 func (*OwnFailure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OwnFailure) GetAttempt() int32 {
@@ -4899,7 +4977,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4911,7 +4989,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +5002,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Step) GetName() string {
@@ -4984,7 +5062,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5074,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5087,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepError) GetText() string {
@@ -5067,7 +5145,7 @@ type ErrorValue struct {
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5079,7 +5157,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5092,7 +5170,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -5134,7 +5212,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5146,7 +5224,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5159,7 +5237,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -5180,7 +5258,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5192,7 +5270,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5283,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -5236,7 +5314,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5326,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +5339,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -5313,7 +5391,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5325,7 +5403,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5338,7 +5416,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -5381,7 +5459,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5471,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5484,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -5449,7 +5527,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5461,7 +5539,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5474,7 +5552,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -5601,7 +5679,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5613,7 +5691,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5626,7 +5704,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -5666,7 +5744,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5756,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5769,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -5748,7 +5826,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5760,7 +5838,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5773,7 +5851,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -5808,7 +5886,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +5898,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +5911,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -5864,7 +5942,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5876,7 +5954,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5889,7 +5967,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -5930,7 +6008,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5942,7 +6020,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5955,7 +6033,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -6021,7 +6099,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6111,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6124,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -6096,7 +6174,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6108,7 +6186,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6121,7 +6199,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Kind) GetName() string {
@@ -6155,7 +6233,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6167,7 +6245,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6180,7 +6258,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -6208,7 +6286,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6220,7 +6298,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6233,7 +6311,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -6312,7 +6390,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6324,7 +6402,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6337,7 +6415,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -6379,7 +6457,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6391,7 +6469,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6404,7 +6482,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -6437,7 +6515,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6449,7 +6527,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6462,7 +6540,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -6512,7 +6590,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6524,7 +6602,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6537,7 +6615,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -6572,7 +6650,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6584,7 +6662,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6597,7 +6675,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Started) GetLast() int64 {
@@ -6628,7 +6706,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6640,7 +6718,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6653,7 +6731,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -6690,7 +6768,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6702,7 +6780,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6715,7 +6793,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -6760,7 +6838,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6772,7 +6850,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6785,7 +6863,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Parent) GetJob() string {
@@ -6886,7 +6964,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6898,7 +6976,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6911,7 +6989,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Lock) GetExecution() string {
@@ -6957,7 +7035,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6969,7 +7047,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6982,7 +7060,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Held) GetNode() string {
@@ -7033,7 +7111,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7045,7 +7123,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7058,7 +7136,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -7094,7 +7172,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7106,7 +7184,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7119,7 +7197,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -7163,7 +7241,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7175,7 +7253,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7188,7 +7266,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Active) GetNode() string {
@@ -7277,7 +7355,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7289,7 +7367,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7302,7 +7380,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -7420,7 +7498,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7432,7 +7510,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7445,7 +7523,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -7515,7 +7593,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7527,7 +7605,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7540,7 +7618,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -7569,7 +7647,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7581,7 +7659,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7594,7 +7672,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Failing) GetHandler() string {
@@ -7638,7 +7716,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7650,7 +7728,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7663,7 +7741,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -7747,7 +7825,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7759,7 +7837,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7772,7 +7850,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -7800,7 +7878,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7812,7 +7890,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7825,7 +7903,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -7846,7 +7924,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7858,7 +7936,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7871,7 +7949,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -7899,7 +7977,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7911,7 +7989,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7924,7 +8002,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Reference) GetExecution() string {
@@ -7958,7 +8036,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7970,7 +8048,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7983,7 +8061,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Backup) GetLogId() string {
@@ -8054,7 +8132,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8066,7 +8144,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8079,7 +8157,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -8110,7 +8188,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8122,7 +8200,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8135,7 +8213,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -8178,7 +8256,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8190,7 +8268,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8203,7 +8281,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -8239,7 +8317,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8251,7 +8329,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8264,7 +8342,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{72}
+	return file_store_record_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -8346,7 +8424,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8358,7 +8436,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8371,7 +8449,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{73}
+	return file_store_record_proto_rawDescGZIP(), []int{74}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -8393,7 +8471,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8405,7 +8483,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8418,7 +8496,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{74}
+	return file_store_record_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8499,7 +8577,7 @@ type BareKey struct {
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8511,7 +8589,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8524,7 +8602,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{75}
+	return file_store_record_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -9053,7 +9131,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04text\x18\x02 \x01(\fR\x04text\x12\x18\n" +
 	"\ainterim\x18\x03 \x01(\bR\ainterim\x12\x16\n" +
 	"\x06output\x18\x04 \x01(\fR\x06output\x12\x1c\n" +
-	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xaa\x01\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xdf\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
@@ -9062,12 +9140,21 @@ const file_store_record_proto_rawDesc = "" +
 	"\aattempt\x18\x04 \x01(\x05R\aattempt\x12\x14\n" +
 	"\x05token\x18\x05 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06number\x18\x06 \x01(\x04R\x06number\x12\x16\n" +
-	"\x06format\x18\a \x01(\rR\x06format\"\xa8\x01\n" +
+	"\x06format\x18\a \x01(\rR\x06format\x12\x14\n" +
+	"\x05parts\x18\b \x01(\rR\x05parts\x12\x1d\n" +
+	"\n" +
+	"parts_size\x18\t \x01(\rR\tpartsSize\"\xe0\x01\n" +
 	"\x05Steps\x12*\n" +
 	"\x04list\x18\x01 \x03(\v2\x16.chronos.store.v1.StepR\x04list\x124\n" +
 	"\tunhandled\x18\x02 \x03(\v2\x16.chronos.store.v1.StepR\tunhandled\x12=\n" +
 	"\vown_failure\x18\x03 \x01(\v2\x1c.chronos.store.v1.OwnFailureR\n" +
-	"ownFailure\"\xad\x01\n" +
+	"ownFailure\x126\n" +
+	"\achanges\x18\x04 \x03(\v2\x1c.chronos.store.v1.StepChangeR\achanges\"Y\n" +
+	"\n" +
+	"StepChange\x12*\n" +
+	"\x04step\x18\x01 \x01(\v2\x16.chronos.store.v1.StepR\x04step\x12\x1f\n" +
+	"\vkeeps_place\x18\x02 \x01(\bR\n" +
+	"keepsPlace\"\xad\x01\n" +
 	"\n" +
 	"OwnFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x05R\aattempt\x12\x14\n" +
@@ -9510,7 +9597,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -9550,56 +9637,57 @@ var file_store_record_proto_goTypes = []any{
 	(*AttemptLog)(nil),    // 35: chronos.store.v1.AttemptLog
 	(*Checkpoint)(nil),    // 36: chronos.store.v1.Checkpoint
 	(*Steps)(nil),         // 37: chronos.store.v1.Steps
-	(*OwnFailure)(nil),    // 38: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 39: chronos.store.v1.Step
-	(*StepError)(nil),     // 40: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 41: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 42: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 43: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 44: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 45: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 46: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 47: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 48: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 49: chronos.store.v1.Pruned
-	(*Events)(nil),        // 50: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 51: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 52: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 53: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 54: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 55: chronos.store.v1.Kind
-	(*Counts)(nil),        // 56: chronos.store.v1.Counts
-	(*Activity)(nil),      // 57: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 58: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 59: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 60: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 61: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 62: chronos.store.v1.Started
-	(*Follower)(nil),      // 63: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 64: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 65: chronos.store.v1.Parent
-	(*Lock)(nil),          // 66: chronos.store.v1.Lock
-	(*Held)(nil),          // 67: chronos.store.v1.Held
-	(*Sweep)(nil),         // 68: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 69: chronos.store.v1.Replacement
-	(*Active)(nil),        // 70: chronos.store.v1.Active
-	(*Session)(nil),       // 71: chronos.store.v1.Session
-	(*Trial)(nil),         // 72: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 73: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 74: chronos.store.v1.Failing
-	(*Applied)(nil),       // 75: chronos.store.v1.Applied
-	(*Format)(nil),        // 76: chronos.store.v1.Format
-	(*Answers)(nil),       // 77: chronos.store.v1.Answers
-	(*Answer)(nil),        // 78: chronos.store.v1.Answer
-	(*Reference)(nil),     // 79: chronos.store.v1.Reference
-	(*Backup)(nil),        // 80: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 81: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 82: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 83: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 84: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 85: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 86: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 87: chronos.store.v1.BareKey
+	(*StepChange)(nil),    // 38: chronos.store.v1.StepChange
+	(*OwnFailure)(nil),    // 39: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 40: chronos.store.v1.Step
+	(*StepError)(nil),     // 41: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 42: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 43: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 44: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 45: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 46: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 47: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 48: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 49: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 50: chronos.store.v1.Pruned
+	(*Events)(nil),        // 51: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 52: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 53: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 54: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 55: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 56: chronos.store.v1.Kind
+	(*Counts)(nil),        // 57: chronos.store.v1.Counts
+	(*Activity)(nil),      // 58: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 59: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 60: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 61: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 62: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 63: chronos.store.v1.Started
+	(*Follower)(nil),      // 64: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 65: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 66: chronos.store.v1.Parent
+	(*Lock)(nil),          // 67: chronos.store.v1.Lock
+	(*Held)(nil),          // 68: chronos.store.v1.Held
+	(*Sweep)(nil),         // 69: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 70: chronos.store.v1.Replacement
+	(*Active)(nil),        // 71: chronos.store.v1.Active
+	(*Session)(nil),       // 72: chronos.store.v1.Session
+	(*Trial)(nil),         // 73: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 74: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 75: chronos.store.v1.Failing
+	(*Applied)(nil),       // 76: chronos.store.v1.Applied
+	(*Format)(nil),        // 77: chronos.store.v1.Format
+	(*Answers)(nil),       // 78: chronos.store.v1.Answers
+	(*Answer)(nil),        // 79: chronos.store.v1.Answer
+	(*Reference)(nil),     // 80: chronos.store.v1.Reference
+	(*Backup)(nil),        // 81: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 82: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 83: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 84: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 85: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 86: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 87: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 88: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	15, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -9618,7 +9706,7 @@ var file_store_record_proto_depIdxs = []int32{
 	12, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
 	12, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	49, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	50, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
 	20, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
 	24, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
 	24, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
@@ -9638,40 +9726,42 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 33: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
 	5,  // 34: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
 	35, // 35: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	39, // 36: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	39, // 37: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	38, // 38: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	40, // 39: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	41, // 40: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	43, // 41: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	10, // 42: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	9,  // 43: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	55, // 44: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	58, // 45: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	58, // 46: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	61, // 47: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	62, // 48: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	13, // 49: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	65, // 50: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	14, // 51: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 52: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 53: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	69, // 54: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 55: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	11, // 56: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	14, // 57: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	74, // 58: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	73, // 59: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	72, // 60: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	78, // 61: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	81, // 62: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	84, // 63: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	81, // 64: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	40, // 36: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	40, // 37: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	39, // 38: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	38, // 39: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
+	40, // 40: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
+	41, // 41: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	42, // 42: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	44, // 43: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	10, // 44: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	9,  // 45: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	56, // 46: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	59, // 47: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	59, // 48: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	62, // 49: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	63, // 50: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	13, // 51: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	66, // 52: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	14, // 53: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 54: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 55: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	70, // 56: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 57: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	11, // 58: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	14, // 59: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	75, // 60: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	74, // 61: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	73, // 62: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	79, // 63: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	82, // 64: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	85, // 65: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	82, // 66: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	67, // [67:67] is the sub-list for method output_type
+	67, // [67:67] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -9685,7 +9775,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   76,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
