@@ -337,7 +337,7 @@ linters:
       forbid:
         - pattern: ^os\.Exit$
           msg: a library does not end its host
-        - pattern: ^badger\.Txn\.(Get|NewIterator)$
+        - pattern: ^badger\.Txn\.(Get|NewIterator|NewKeyIterator)$
           msg: read through store/internal/badgerfix, because Badger may lack a memtable for a moment
         - pattern: ^(print|println)$
           msg: use log/slog

@@ -201,8 +201,12 @@ func (s *Store) checkDisk() time.Duration {
 	mustRest := s.guard != nil && (s.Displaced() != nil || s.guard.Check() != nil)
 	next := grid.Until(time.Second)
 	for _, g := range s.openGenerations() {
+		mayHaveCompacted := g.mayWrite()
 		if err := s.adjustBackground(g, mustRest); err != nil {
 			_ = s.fail(err)
+		}
+		if mayHaveCompacted {
+			s.checkCompacted(g)
 		}
 		if s.guard != nil && (mustRest || g.mayWrite()) {
 			next = min(next, s.guard.NextCheck())

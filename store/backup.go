@@ -50,7 +50,7 @@ func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 		if err != nil {
 			return err
 		}
-		writeRecords = func(content []byte) error { return writePacked(f, packer, content) }
+		writeRecords = func(content []byte) error { return writePacked(f, packer, content, isOmitted) }
 	}
 	if err := f.WriteRaw(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, codec.Castagnoli))); err != nil {
 		return err

@@ -22,6 +22,8 @@ func isOmitted(key []byte) bool {
 	return false
 }
 
+func omitsNothing([]byte) bool { return false }
+
 // tally counts records, and sums their hashes to their part of the digest.
 type tally struct{ count, digest uint64 }
 
@@ -42,14 +44,14 @@ func decodeTally(content []byte) (tally, error) {
 	return tally{binary.BigEndian.Uint64(content), binary.BigEndian.Uint64(content[8:])}, nil
 }
 
-// writePacked writes the content of a data frame in the form of a packed backup. It writes a frame even if it
-// omits all records, so that the backup's io.Writer can always slow down or abort the work.
-func writePacked(f *codec.FrameWriter, packer *codec.Packer, content []byte) error {
+// writePacked writes the content of a data frame as a packed frame. It writes a frame even if it
+// omits all records, so that the io.Writer can always slow down or abort the work.
+func writePacked(f *codec.FrameWriter, packer *codec.Packer, content []byte, omits func(key []byte) bool) error {
 	var omitted tally
 	for len(content) > 0 {
 		var key, value []byte
 		key, value, content, _ = cutRecord(content)
-		if isOmitted(key) {
+		if omits(key) {
 			omitted.add(key, value)
 		} else if err := packer.Add(key, value); err != nil {
 			return err

@@ -50,6 +50,11 @@ type generation struct {
 	gotWork            time.Time            // when the background work may last have got something to do
 	tablesReleased     time.Time            // when releaseTables last released the tables
 	closed             bool                 // Badger is closed
+	askedToCompress    bool                 // see compressIfLarge
+
+	compressed atomic.Bool // some tables are, or soon will be
+	holding    sync.Mutex  // guards held
+	held       heldTables  // nil once Badger closes
 
 	mu          sync.Mutex
 	readers     int
@@ -78,6 +83,8 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if o.InMemory {
 		return g, nil
 	}
+	g.held = heldTables{}
+	g.compressed.Store(fix.HasCompressedTables())
 	g.logSpace = newLogSpace(dir, fix, o)
 	g.lacksCompactors.Store(o.defersCompactions())
 	g.realDir = realPath(dir)
@@ -100,7 +107,11 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 }
 
 // openTables returns what has been flushed so far. Close it after use.
-func (g *generation) openTables() *memory.Tables { return memory.OpenTables(g.db, g.values) }
+func (g *generation) openTables() *memory.Tables {
+	tables := memory.OpenTables(g.db, g.values)
+	tables.Compressed = &g.compressed
+	return tables
+}
 
 // onDisk reports whether this copy of the state has files, or is in memory only.
 func (g *generation) onDisk() bool { return g.dir != "" }
@@ -113,6 +124,7 @@ func (g *generation) close() (err error) {
 	g.resumeLocked() // Badger's background work may be paused
 	g.closed = true
 	g.pending.Close()
+	g.releaseHeld()
 	if g.onDisk() {
 		g.watermark.Close()
 		g.redo.Close()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
@@ -20,6 +21,10 @@ type generationDraft struct {
 	values    *valuefile.Set          // nil if the tables get all values
 	batch     *batchWriter            // in memory
 	size      int64                   // of its records
+
+	level           uint32
+	expected, added uint64 // records; how many a backup has is not known in advance
+	compressed      bool
 }
 
 // newDraft returns an empty draft for a state that has at least the feature level of applied.
@@ -39,6 +44,8 @@ func (s *Store) newDraft(applied *Applied) (*generationDraft, error) {
 		return nil, s.guard.Explain(err)
 	}
 	d := &generationDraft{s: s, name: name, dir: dir, tables: badgerfile.NewTableWriter(badgerOptions(dir, s.opts, s.log))}
+	d.level = applied.GetLevel()
+	d.expected = applied.GetRecords()
 	if s.usesValueFiles(applied) {
 		if d.values, err = valuefile.Open(dir, !s.opts.NoSync); err != nil {
 			return nil, errors.Join(s.guard.Explain(err), d.discard())
@@ -69,10 +76,22 @@ func (d *generationDraft) add(key, value []byte) (err error) {
 			return d.s.guard.Explain(err)
 		}
 	}
+	d.added++
+	if err := d.compressIfLarge(); err != nil {
+		return d.s.guard.Explain(err)
+	}
 	if err := d.tables.Add(key, value); err != nil {
 		return d.s.guard.Explain(err)
 	}
 	return nil
+}
+
+func (d *generationDraft) compressIfLarge() error {
+	if d.compressed || !badgerfix.SeesTables || !d.s.opts.compresses(d.level, max(d.expected, d.added)) {
+		return nil
+	}
+	d.compressed = true
+	return d.tables.Compress(tableCompression)
 }
 
 // open turns the draft into a generation that has its records durably, and lacks the store's own. After an

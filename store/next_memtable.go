@@ -23,7 +23,10 @@ func (s *Store) prepareWrite(g *generation, size int) error {
 	if err := g.logSpace.prepareNewLogs(); err != nil {
 		return s.guard.Explain(err)
 	}
-	return s.lengthenLog(g, size)
+	if err := s.lengthenLog(g, size); err != nil {
+		return err
+	}
+	return s.compressIfLarge(g)
 }
 
 // beginNextMemtable replaces Badger's full memtable. It waits for Badger here, where reads continue.

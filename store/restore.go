@@ -127,7 +127,7 @@ func (s *Store) makeCurrent(g *generation) error {
 	if err := s.checkNewFiles(); err != nil {
 		return s.abandonRestored(g, err)
 	}
-	if err := s.layout.SetCurrent(g.name); err != nil {
+	if err := s.setCurrent(g); err != nil {
 		err = s.fail(err) // ends all writing, because it is not known which copy a start would open
 		return s.abandonRestored(g, err)
 	}

@@ -56,7 +56,15 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		return 0, sn.err
 	}
 	f := codec.NewFrameWriter(w)
-	err := sn.write(f, func(content []byte) error { return f.WriteFrame(codec.FrameData, content) })
+	writeRecords := func(content []byte) error { return f.WriteFrame(codec.FrameData, content) }
+	if at := sn.r.view.Applied; sn.s.opts.compresses(at.Level, at.Records) {
+		packer, err := codec.NewPacker()
+		if err != nil {
+			return 0, err
+		}
+		writeRecords = func(content []byte) error { return writePacked(f, packer, content, omitsNothing) }
+	}
+	err := sn.write(f, writeRecords)
 	return f.Size(), err
 }
 

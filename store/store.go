@@ -84,6 +84,8 @@ type Options struct {
 	HoldBackAlways bool
 	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
 	maxRecordsVerifiedInOpen uint64
+	// largeRecords replaces the constant of that name in tests.
+	largeRecords uint64
 	// untested is the result of badgerfix.Untested, unless a test sets it.
 	untested string
 	// largeCompactions is set if the disk and the memory have space for them.
@@ -119,6 +121,11 @@ type Store struct {
 
 	opened     time.Time
 	lastCommit atomic.Int64 // as a duration since opened, which no change of the clock affects
+
+	current struct {
+		sync.Mutex        // held while CURRENT is written
+		name       string // of the generation that it names
+	}
 
 	restoreOrClose sync.Mutex // one Restore or Close at a time
 	mu             sync.Mutex // guards the fields up to closed
@@ -160,6 +167,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.maxRecordsVerifiedInOpen == 0 {
 		o.maxRecordsVerifiedInOpen = maxRecordsVerifiedInOpen
+	}
+	if o.largeRecords == 0 {
+		o.largeRecords = largeRecords
 	}
 	if o.untested == "" {
 		o.untested = badgerfix.Untested()
@@ -289,7 +299,7 @@ func (s *Store) createState() error {
 	if err := disk.SyncDir(dir); err != nil { // Badger has synced the files
 		return err
 	}
-	if err := s.layout.SetCurrent(name); err != nil {
+	if err := s.setCurrent(s.gen); err != nil {
 		return err
 	}
 	if err := disk.RemoveDurably(s.layout.CreatingFile()); err != nil {
@@ -305,6 +315,7 @@ func (s *Store) openState(name string) error {
 	if err := disk.RemoveDurably(s.layout.CreatingFile()); err != nil {
 		return err
 	}
+	s.current.name = name
 	dir := s.layout.GenerationDir(name)
 	if Narrow {
 		if err := checkAddressSpace(dir); err != nil {

@@ -43,7 +43,7 @@ const (
 	// Level9 lets a redrive repeat all failed steps, lets an edit reach a run that has failed after a step, and limits the
 	// results that a paused follower keeps. It also changes what a returning job, and a new schedule of a group, start with.
 	// Work can expire, and an item can have its own limit of attempts and timeout, and a larger payload. A step is
-	// appended to the earlier ones.
+	// appended to the earlier ones, and the files of a large state are compressed.
 	Level9 uint32 = 9
 	// Level is the highest level that this program knows.
 	Level = Level9

@@ -183,12 +183,14 @@ func (c *liveCopy) replaceLog() error {
 // putsJob reports whether one of the entries from first to last stores a job.
 func putsJob(log *tornLog, first, last uint64) bool {
 	stores := func(c *command.Command) bool { return c.GetPut() != nil || c.GetLoad() != nil }
+	var expander command.Expander
 	for index := first; index <= last; index++ {
 		l, err := log.read(index)
 		if err != nil || l.Type != raft.LogCommand {
 			continue
 		}
-		if batch, err := command.Decode(l.Data); err == nil && slices.ContainsFunc(batch.Commands, stores) {
+		data, _ := expander.Expand(l.Data) // Decode refuses what it cannot expand
+		if batch, err := command.Decode(data); err == nil && slices.ContainsFunc(batch.Commands, stores) {
 			return true
 		}
 	}

@@ -170,15 +170,16 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 		return err
 	}
 	checksummed := make([]*raft.Log, len(logs))
-	var size int64
+	var size, saved int64
 	for i, l := range logs {
 		checksummed[i] = withChecksum(l)
 		size += storedSize(l)
+		saved += savedSize(l)
 	}
 	if err := s.appendOrAwaitSpace(checksummed); err != nil {
 		return err
 	}
-	s.noteGrowth(size)
+	s.noteGrowth(size, saved)
 	return nil
 }
 
@@ -202,16 +203,17 @@ func (s *LogStore) appendOrAwaitSpace(logs []*raft.Log) error {
 	}
 }
 
-// noteGrowth is called when the log has grown by size bytes. It refills the space that is set aside
-// for a full disk, and counts the bytes toward the next snapshot.
-func (s *LogStore) noteGrowth(size int64) {
+// noteGrowth is called when the log has grown by size bytes, and compression has saved further ones. It
+// refills the space that is set aside for a full disk, and counts the bytes toward the next snapshot.
+func (s *LogStore) noteGrowth(size, saved int64) {
 	if s.reserve != nil {
 		if refillDue := s.reserve.countAppended(size); refillDue && !s.guard.Full() {
 			s.reserve.fill()
 		}
 	}
 	s.growth.bytes.Add(size)
-	s.growth.appended.Add(size)
+	s.growth.saved.Add(saved)
+	s.growth.appended.Add(size + saved)
 	if s.growth.watch != nil {
 		s.growth.watch()
 	}

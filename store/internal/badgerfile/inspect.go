@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -27,8 +28,8 @@ func Inspect(dir string) (err error) {
 	if err != nil {
 		return damage.Classify(err)
 	}
-	for _, path := range tables {
-		if err := verifyTable(path); err != nil {
+	for path, compression := range tables {
+		if err := verifyTable(path, compression); err != nil {
 			return damage.Classify(fmt.Errorf("%q: %w", path, err))
 		}
 	}
@@ -59,9 +60,9 @@ func inspectLogs(dir string) error {
 	return nil
 }
 
-// listedTables returns the tables that Badger's manifest lists. Badger removes other tables, which
+// listedTables returns the paths that Badger's manifest lists, each with its compression. Badger removes other tables, which
 // are left from a compaction that was killed.
-func listedTables(dir string) ([]string, error) {
+func listedTables(dir string) (map[string]options.CompressionType, error) {
 	f, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, damage.Errorf("Badger's manifest is missing in %q", dir) // Badger would start empty
@@ -73,9 +74,9 @@ func listedTables(dir string) ([]string, error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	var paths []string
-	for id := range m.Tables {
-		paths = append(paths, filepath.Join(dir, tableName(id)))
+	paths := make(map[string]options.CompressionType, len(m.Tables))
+	for id, t := range m.Tables {
+		paths[filepath.Join(dir, tableName(id))] = t.Compression
 	}
 	return paths, nil
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/dgraph-io/badger/v4/table"
 
@@ -18,12 +17,11 @@ func RemoveUnused(dir string) error {
 	if err != nil {
 		return err
 	}
-	slices.Sort(listed)
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		_, isTable := table.ParseFileID(e.Name())
-		_, isListed := slices.BinarySearch(listed, path)
+		_, isListed := listed[path]
 		if (isTable && !isListed) || isEmptyValueLog(e) {
 			err = errors.Join(err, disk.Remove(path))
 		}

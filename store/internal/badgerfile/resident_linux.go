@@ -24,12 +24,9 @@ func MappedTables(dir string) (found []Mapping) {
 	if err != nil {
 		return nil
 	}
-	wanted := map[string]bool{}
-	for _, table := range tables {
-		wanted[table] = true
-	}
 	for line := range bytes.Lines(maps) {
-		if m, file, ok := parseMapping(line); ok && wanted[file] {
+		m, file, ok := parseMapping(line)
+		if _, isListed := tables[file]; ok && isListed {
 			found = append(found, m)
 		}
 	}

@@ -8,15 +8,19 @@ import (
 	"os"
 
 	"github.com/dgraph-io/badger/v4/fb"
+	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/pb"
 	"github.com/dgraph-io/badger/v4/y"
+	"github.com/klauspost/compress/snappy"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // verifyTable checks every byte of an .sst file against the checksums in it. It parses the file itself,
 // because Badger ends the process on some kinds of damage. The file consists of blocks, index, length of
 // the index, checksum of the index, and length of that checksum.
-func verifyTable(path string) error {
+func verifyTable(path string, compression options.CompressionType) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -31,7 +35,7 @@ func verifyTable(path string) error {
 		return err
 	}
 	var block fb.BlockOffset
-	var buf []byte
+	var buf, content []byte
 	end := int64(0)
 	for i := range index.OffsetsLength() {
 		if !index.Offsets(&block, i) || int64(block.Offset()) != end || end+int64(block.Len()) > indexStart {
@@ -41,7 +45,10 @@ func verifyTable(path string) error {
 		if _, err := f.ReadAt(buf, end); err != nil {
 			return err
 		}
-		if err := verifyBlock(buf); err != nil {
+		if content, err = decompress(content, buf, compression); err == nil {
+			err = verifyBlock(content)
+		}
+		if err != nil {
 			return fmt.Errorf("block %d: %w", i, err)
 		}
 		end += int64(block.Len())
@@ -50,6 +57,24 @@ func verifyTable(path string) error {
 		return errors.New("there is a gap before the index")
 	}
 	return nil
+}
+
+// blockMax is more than any block has: it ends with the first record that exceeds the usual size.
+const blockMax = 2 * codec.MaxRecord
+
+// decompress returns the content of a stored block, in buffer if that is large enough.
+func decompress(buffer, stored []byte, compression options.CompressionType) ([]byte, error) {
+	switch compression {
+	case options.None:
+		return stored, nil
+	case options.Snappy:
+		if size, err := snappy.DecodedLen(stored); err != nil || size > blockMax {
+			return nil, fmt.Errorf("it claims %d bytes", size)
+		}
+		return snappy.Decode(buffer[:cap(buffer)], stored)
+	default:
+		return nil, fmt.Errorf("it has the unknown compression %d", compression)
+	}
 }
 
 // tableIndex reads the index of an .sst file, which is at its end, and returns where that starts.

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/pb"
 	"github.com/dgraph-io/badger/v4/table"
 	"github.com/dgraph-io/badger/v4/y"
@@ -49,6 +50,13 @@ type TableWriter struct {
 // NewTableWriter returns a writer for the Badger that will open with these options.
 func NewTableWriter(o badger.Options) *TableWriter { return &TableWriter{options: o} }
 
+// Compress compresses the records that are added from now on.
+func (w *TableWriter) Compress(how options.CompressionType) error {
+	err := w.endTable()
+	w.options.Compression = how
+	return err
+}
+
 // Add adds a record, whose key must be above all before. It keeps neither slice.
 func (w *TableWriter) Add(key, value []byte) error {
 	size := len(key) + len(value) + recordFraming
@@ -61,6 +69,7 @@ func (w *TableWriter) Add(key, value []byte) error {
 	if w.builder == nil {
 		w.builder = table.NewTableBuilder(table.Options{
 			TableSize: tableSize, BlockSize: w.options.BlockSize, BloomFalsePositive: w.options.BloomFalsePositive,
+			Compression: w.options.Compression,
 		})
 	}
 	w.key = binary.BigEndian.AppendUint64(append(w.key[:0], key...), math.MaxUint64-firstVersion) // as y.KeyWithTs
@@ -81,7 +90,9 @@ func (w *TableWriter) endTable() error {
 	built.Copy(w.file)
 	w.Close()
 	id := uint64(len(w.tables) + 1)
-	w.tables = append(w.tables, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(w.options.MaxLevels - 1)})
+	w.tables = append(w.tables, &pb.ManifestChange{
+		Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(w.options.MaxLevels - 1), Compression: uint32(w.options.Compression),
+	})
 	return w.writeFile(tableName(id), w.file)
 }
 

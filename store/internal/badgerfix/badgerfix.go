@@ -18,6 +18,10 @@
 //     it (TestBuffersOfTablesAreFreed in store).
 //   - The size of a memtable also limits a transaction, so it cannot be small. [Control.Log] lets a small state have a
 //     short file (TestShortLog in store), and [Control.LimitMemtables] bounds a table (TestLimitMemtables).
+//   - Compression can only be chosen at Open, and then needs a cache. [Control.Compress] turns it on later (TestLargeStateIsCompressed in store).
+//   - Reads and compactions silently skip a block that cannot be decompressed. [SourcesOf] reveals that to a read
+//     (TestReadsNoticeADamagedBlock in store), and [Control.HoldTables] lets the store check what a compaction has read
+//     (TestCompactionOfADamagedTable in store).
 //   - Two tickers have no option that turns them off, and take most of the time of a simulated year.
 //     [Control.RemoveAllocPool] and [Control.StopSizeUpdates] end them (TestRest, TestRestOnDisk in store).
 package badgerfix

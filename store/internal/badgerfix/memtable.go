@@ -27,6 +27,13 @@ func NewIterator(txn *badger.Txn, o badger.IteratorOptions) *badger.Iterator {
 	return txn.NewIterator(o)
 }
 
+// NewKeyIterator calls txn.NewKeyIterator, but waits while [Control.Next] replaces a memtable.
+func NewKeyIterator(txn *badger.Txn, key []byte) *badger.Iterator {
+	changing.RLock()
+	defer changing.RUnlock()
+	return txn.NewKeyIterator(key, badger.IteratorOptions{})
+}
+
 func (c *Control) list() *skl.Skiplist { return field(c.current, "sl").Interface().(*skl.Skiplist) }
 
 // Full reports whether the next write would begin another memtable. It is false if Next cannot be applied.

@@ -13,6 +13,8 @@ var ErrFormat = errors.New("unknown format")
 const (
 	// FirstFormat is the format of a new store.
 	FirstFormat = 1
+	// CompressedFormat is the first format, and so the first feature level, whose tables may be compressed.
+	CompressedFormat = 9
 	// NewestFormat is the newest format that this build reads.
 	NewestFormat = 9
 )

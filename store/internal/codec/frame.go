@@ -23,7 +23,7 @@ const (
 	FrameData = 'D' // records, compressed with s2
 	FrameEnd  = 'E' // count and digest, not compressed
 
-	// Only backups have the following kinds, in place of data frames.
+	// Backups have the following kinds in place of data frames, and the snapshots of a large state have the first.
 	FramePacked  = 'P' // records, see Packer
 	FrameOmitted = 'O' // count and digest of records that are left out, not compressed
 

@@ -26,6 +26,7 @@ type trail struct {
 	last      []byte // the last key that was read from Badger
 	ascending int    // how many such keys in a row have ascended; negative after they were too far apart
 	it        *badger.Iterator
+	sources   badgerfix.Sources
 	follows   bool // it stands on the first record that is not below last
 	jumps     int  // how often in a row stepping has not reached the key
 }
@@ -92,10 +93,14 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	if t.it == nil {
 		// Otherwise one step would pass any number of deleted records. The newest version of a key comes first.
-		t.it = badgerfix.NewIterator(t.view.badgerState.tables.Txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
+		t.it, t.sources = t.view.badgerState.tables.newIterator(badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
 	}
 	if !t.follows || !t.stepTo(key) {
 		t.it.Seek(key)
+	}
+	if err := t.sources.Err(); err != nil {
+		t.follows = false // so that the next key meets the damage, too
+		return nil, damage.Classify(err)
 	}
 	t.follows = t.jumps < jumpsMax
 	if !t.follows {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -15,7 +16,10 @@ import (
 
 // Tables is the state on disk at one moment: Badger's tables, and the value files that they point into.
 type Tables struct {
-	Txn           *badger.Txn
+	Txn *badger.Txn
+	// Compressed says whether reads must look for blocks that Badger has skipped. Nil means that they need not.
+	Compressed *atomic.Bool
+
 	values        *valuefile.Set
 	releaseValues func()
 }
@@ -38,6 +42,9 @@ func (t *Tables) Close() {
 func (t *Tables) Read(key []byte) (value []byte, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	if t.mayBeCompressed() {
+		return t.readCompressed(key)
+	}
 	item, err := badgerfix.Get(t.Txn, key)
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, nil
@@ -46,6 +53,32 @@ func (t *Tables) Read(key []byte) (value []byte, err error) {
 		return nil, damage.Classify(err)
 	}
 	return t.ValueOf(item, nil)
+}
+
+func (t *Tables) mayBeCompressed() bool { return t.Compressed != nil && t.Compressed.Load() }
+
+// readCompressed is Read with an iterator, because Badger's Get hides its sources.
+func (t *Tables) readCompressed(key []byte) ([]byte, error) {
+	it := badgerfix.NewKeyIterator(t.Txn, key)
+	defer it.Close()
+	sources := badgerfix.SourcesOf(it)
+	it.Rewind() // to the newest version
+	if err := sources.Err(); err != nil {
+		return nil, damage.Classify(err)
+	}
+	if !it.Valid() || it.Item().IsDeletedOrExpired() {
+		return nil, nil
+	}
+	return t.ValueOf(it.Item(), nil)
+}
+
+// newIterator returns an iterator, and the sources to check after each of its moves.
+func (t *Tables) newIterator(o badger.IteratorOptions) (it *badger.Iterator, sources badgerfix.Sources) {
+	it = badgerfix.NewIterator(t.Txn, o)
+	if t.mayBeCompressed() {
+		sources = badgerfix.SourcesOf(it)
+	}
+	return it, sources
 }
 
 // ValueOf returns the checked value of an item of t.Txn, in buffer if that is large enough.
@@ -86,6 +119,7 @@ func (t *Tables) EachStored(prefix []byte, fn func(key, stored []byte) error) er
 type cursor struct {
 	tables   *Tables
 	it       *badger.Iterator
+	sources  badgerfix.Sources
 	prefix   []byte
 	reverse  bool
 	asStored bool   // it neither follows pointers nor checks values
@@ -103,7 +137,9 @@ func newCursor(t *Tables, prefix []byte, reverse bool) (c *cursor, err error) {
 	if !reverse { // Badger's prefix option does not fit a seek from behind the prefix
 		o.Prefix = prefix
 	}
-	return &cursor{tables: t, it: badgerfix.NewIterator(t.Txn, o), prefix: prefix, reverse: reverse}, nil
+	c = &cursor{tables: t, prefix: prefix, reverse: reverse}
+	c.it, c.sources = t.newIterator(o)
+	return c, nil
 }
 
 func (c *cursor) close() { c.it.Close() }
@@ -141,6 +177,9 @@ func (c *cursor) next() (err error) {
 // load reads the record at the iterator's position and checks it. It clears inPrefix after the last
 // record with the prefix.
 func (c *cursor) load() error {
+	if err := c.sources.Err(); err != nil {
+		return damage.Classify(err)
+	}
 	c.inPrefix = c.it.Valid()
 	if !c.inPrefix {
 		return nil

@@ -54,10 +54,18 @@ func (l Layout) SetCurrent(gen string) error {
 	return disk.WriteDurably(l.CurrentFile(), CurrentContent(gen))
 }
 
+// SetCompressed is SetCurrent for a generation with compressed tables. An older release would take these for damage, so
+// it gets a format that it refuses.
+func (l Layout) SetCompressed(gen string) error {
+	return disk.WriteDurably(l.CurrentFile(), currentContent(gen, codec.CompressedFormat))
+}
+
 // CurrentContent returns the content of CURRENT. The format comes first, so that a build which does
 // not know it opens nothing else.
-func CurrentContent(gen string) []byte {
-	text := fmt.Sprintf("chronos state %d %s ", codec.FirstFormat, gen)
+func CurrentContent(gen string) []byte { return currentContent(gen, codec.FirstFormat) }
+
+func currentContent(gen string, format uint32) []byte {
+	text := fmt.Sprintf("chronos state %d %s ", format, gen)
 	return fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
 }
 
