@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -31,7 +32,7 @@ const TemporaryKeyPrefix = "chronos.temp:"
 
 // maxItemPayload limits TriggerRequest.Payload. It fits into one record of the store, and with the rest of its command
 // into one log entry.
-const maxItemPayload = 1_000_000
+const maxItemPayload = agent.ItemPayloadMax
 
 // TriggerRequest has the options of a Trigger. The zero value triggers the job as it is
 // defined.

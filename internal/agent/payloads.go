@@ -14,8 +14,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// dataMax is the size of the largest payload, and of the largest checkpoint.
-const dataMax = 256 << 10
+const (
+	// ItemPayloadMax is the size of the largest payload of an item.
+	ItemPayloadMax = 1_000_000
+	// dataMax is the size of any other largest payload, and of the largest checkpoint.
+	dataMax = 256 << 10
+)
 
 // errOutdated is the reason for requeuing an attempt whose payload is gone.
 var errOutdated = errors.New("the execution or its job has changed before the attempt started")
@@ -42,7 +46,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	size := len(def.Payload)
 	switch {
 	case source.isOwn:
-		size = dataMax
+		size = ItemPayloadMax
 	case source.isGroupRun:
 		size = dataMax
 		source.sharedKey = store.PayloadKeyOf(as.Exec, as.Execution)

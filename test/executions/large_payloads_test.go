@@ -3,6 +3,7 @@ package executions
 import (
 	"bytes"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,5 +65,30 @@ func TestLargePayloadNeedsAllMembersUpgraded(t *testing.T) {
 		for _, s := range c.Nodes {
 			wantPayload(t, s, x.ID, payload)
 		}
+	})
+}
+
+// With the default of 32 MiB, a job has room for largestAtOnce attempts with the largest payload.
+const largestAtOnce = 12
+
+func wantLargestRunning(r *rig.Node) {
+	r.T.Helper()
+	time.Sleep(time.Second)
+	if st := r.Status(); st.Attempts != largestAtOnce || st.PayloadMemory < largestAtOnce*2_000_000 {
+		r.T.Errorf("%d attempts run with %d bytes, want %d", st.Attempts, st.PayloadMemory, largestAtOnce)
+	}
+}
+
+// A node grants the memory of an attempt before it knows the size of the payload.
+func TestLargestPayloadsStayWithinPayloadMemory(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{Overlap: chronos.OverlapAllowAll})
+		r.Must(errOf(r.TriggerAll(r.Ctx, "job", slices.Repeat([]chronos.TriggerRequest{{Payload: make([]byte, 1_000_000)}}, 3*largestAtOnce))))
+		r.Start()
+		wantLargestRunning(r)
+		time.Sleep(time.Minute)
+		wantLargestRunning(r)
 	})
 }

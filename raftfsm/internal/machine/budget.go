@@ -74,7 +74,7 @@ const (
 	kindStepSize   = 1 << 20 // bytes of jobs, and of executions, that it gives their kinds
 	pruneReadMax   = 8 << 20 // bytes of events that it reads to remove them
 
-	attachmentsMax      = 32 // that a Prune removes; each can have 256 KiB
+	attachmentsMax      = 32 // that a Prune removes; each can have 1 MB
 	parentsPerExecution = 2  // records of parents that a Prune removes, on average
 
 	// A Prune stops when it has skipped skipsBeforeStop records in the ledger. After skipsBeforeSavingPosition, it
