@@ -2,7 +2,10 @@ package executions
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
+	"errors"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -90,5 +93,79 @@ func TestLargestPayloadsStayWithinPayloadMemory(t *testing.T) {
 		wantLargestRunning(r)
 		time.Sleep(time.Minute)
 		wantLargestRunning(r)
+	})
+}
+
+func TestLargestPayloadReachesEachAttempt(t *testing.T) {
+	t.Parallel()
+	payload := largestPayload()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		later := chronos.TriggerRequest{Group: "g", At: rig.At("00:01:00"), Replace: true, Payload: largestPayload()}
+		r.MustTrigger("job", later)
+		later.Payload = payload
+		x := r.MustTrigger("job", later)
+		r = r.Crash()
+		defer r.Stop()
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if !bytes.Equal(x.Payload, payload) {
+				r.T.Errorf("attempt %d has another payload, of %d bytes", x.Attempt, len(x.Payload))
+			}
+			if x.Attempt == 1 {
+				return errors.Join(chronos.Checkpoint(ctx, payload[:256<<10]), rig.ErrBoom)
+			}
+			return nil
+		})
+		r.Start()
+		r.AdvanceTo("00:01:01")
+		wantPayload(r.T, r.Scheduler, x.ID, payload)
+		r.Must(errOf(r.Redrive(r.Ctx, x.ID)))
+		r.AdvanceTo("00:01:02")
+		wantEnd(r.T, r.MustExecution(x.ID), "succeeded() after 2")
+	})
+}
+
+func TestLargestPayloadReachesAWebhook(t *testing.T) {
+	t.Parallel()
+	payload := largestPayload()
+	rig.WithReceiver(t, chronos.Options{}, rig.AnswerWith(http.StatusOK), func(r *rig.Node, rc *rig.Receiver) {
+		r.MustPut(chronos.Job{ID: "job", Webhook: &chronos.Webhook{URL: "http://receiver.test/"}})
+		r.Start()
+		x := r.MustTrigger("job", chronos.TriggerRequest{Payload: payload})
+		time.Sleep(time.Second)
+		wantEnd(r.T, r.MustExecution(x.ID), "succeeded() after 1")
+		rc.Mu.Lock()
+		defer rc.Mu.Unlock()
+		if !slices.Equal(rc.Body, []string{string(payload)}) {
+			r.T.Error("the receiver has got another body")
+		}
+	})
+}
+
+// A follower forwards the payload's record to the leader, and one entry copies the payload for all nodes.
+func TestLargestPayloadIsRestoredAndRunsOnEveryNode(t *testing.T) {
+	t.Parallel()
+	payload := largestPayload()
+	var backup bytes.Buffer
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "job", Handler: "check", Placement: chronos.Placement{EveryNode: true}})
+		r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:00:30"), Payload: payload})
+		r.Must(r.Backup(r.Ctx, &backup))
+	})
+	names := []string{"a", "b", "c", "d", "e"}
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster { return rig.NewCluster(t, names...) }, func(t *testing.T, c *rig.Cluster) {
+		r := &rig.Node{T: t, Ctx: t.Context(), Scheduler: c.Nodes[c.Follower()]}
+		r.Must(r.Restore(r.Ctx, &backup))
+		for name, node := range c.Nodes {
+			r.Must(node.Handle("check", func(_ context.Context, x chronos.Execution) error {
+				if !bytes.Equal(x.Payload, payload) {
+					return rig.ErrBoom
+				}
+				return nil
+			}))
+			c.Run(name)
+		}
+		r.AdvanceTo("00:00:31")
+		wantItems(r, r.Ledger("job"), len(names), chronos.StatusSucceeded, 1)
 	})
 }
