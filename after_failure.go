@@ -14,8 +14,9 @@ import (
 // execution, with its Error and Attempts. Call AfterFailure once at every start, after [Define]; Run reports a mistake.
 //
 // The calls are the executions of a second job, such as "mail/AfterFailure" for "mail". So they survive a crash, and one
-// can be repeated. They run side by side, without a timeout. If fn fails, it gets 20 attempts in about four hours, and
-// then a finding asks for a redrive. The second job has the Placement.Labels and Retention.Age of the first.
+// can be repeated. They run side by side, within Options.PayloadMemory, and without a timeout. If fn fails, it gets 20
+// attempts in about four hours, and then a finding asks for a redrive. The second job has the Placement.Labels and
+// Retention.Age of the first.
 //
 // fn is not called for work that was canceled or never ran, that a restore has ended, or that is redriven before the call.
 // [Scheduler.Erase] ends and removes the calls for its group.
@@ -44,6 +45,11 @@ func afterFailureID(job string) string {
 	return job[:maxID-len(suffix)] + suffix
 }
 
+// isAfterFailure reports whether AfterFailure has defined a job.
+func isAfterFailure(job string, def *store.Definition) bool {
+	return job == afterFailureID(def.Follow.GetJob())
+}
+
 // afterFailure returns the handler that passes a failed execution of a job on to h.
 func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 	return func(ctx context.Context, own Execution) error {
@@ -65,7 +71,9 @@ func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 		x := executionFrom(job, failure.Exec, failure.Record, s.now())
 		x.Payload = failure.Payload
 		x.Error = errorTextOf(x)
-		s.callingHandler(ctx).actsOn = &x
+		call := s.callingHandler(ctx)
+		call.actsOn = &x
+		call.countSaved(0)
 		return h(ctx, x)
 	}
 }

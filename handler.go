@@ -233,9 +233,13 @@ func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt)
 	return c, nil
 }
 
-// countSaved counts a checkpoint or steps toward Options.PayloadMemory.
-func (c *handlerCall) countSaved(size int) {
-	allowance.ClaimOf(c.attempt).SetSize(len(c.attempt.Payload) + max(size, len(c.lastCheckpoint.GetData())))
+// countSaved counts a checkpoint or steps toward Options.PayloadMemory, with the payloads.
+func (c *handlerCall) countSaved(saved int) {
+	size := len(c.attempt.Payload) + max(saved, len(c.lastCheckpoint.GetData()))
+	if c.actsOn != nil {
+		size += len(c.actsOn.Payload)
+	}
+	allowance.ClaimOf(c.attempt).SetSize(size)
 }
 
 // revoked reports whether this node has lost the attempt.

@@ -139,7 +139,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 		},
 		RemoveAbortedRestore: s.restorer.RemoveAborted,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
-		ParentsPayload: s.parentsPayload,
+		ParentsPayload: s.parentsPayload, LoadsFailure: isAfterFailure,
 	}
 	if o.OnFailure != nil {
 		cfg.ReportFailure = s.reportUnseenFailure

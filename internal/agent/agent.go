@@ -58,6 +58,8 @@ type Config struct {
 	// ParentsPayload returns the body of a webhook that has no payload and follows other
 	// executions, given its ID and how many it follows.
 	ParentsPayload func(ctx context.Context, execution string, parents int) ([]byte, error)
+	// LoadsFailure reports whether the handler of a job reads the payload of the failure that it follows.
+	LoadsFailure func(job string, def *store.Definition) bool
 }
 
 // Cluster is what an Agent needs to take part in a cluster.

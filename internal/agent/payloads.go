@@ -32,7 +32,7 @@ type payloadSource struct {
 	isOwn      bool   // the execution has a payload of its own
 	sharedKey  string // of the payload of its group's schedule; "" if it is no run of one
 	jobVersion uint64 // of the job whose payload is large; 0 if the attempt has it already
-	loadsMore  bool   // a checkpoint or parents are read later, and their reader sets the claim's size
+	loadsMore  bool   // a checkpoint, parents or a failure are read later, and their reader sets the claim's size
 }
 
 // arrangePayload gives an attempt its job's payload if that is small. For all other data, the attempt gets a claim.
@@ -58,6 +58,10 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	}
 	if source.loadsMore {
 		size += dataMax
+	}
+	if at.Parents > 0 && a.cfg.LoadsFailure(at.Job, def) {
+		source.loadsMore = true
+		size += ItemPayloadMax
 	}
 	if size <= allowance.Small {
 		return

@@ -96,6 +96,22 @@ func TestLargestPayloadsStayWithinPayloadMemory(t *testing.T) {
 	})
 }
 
+func TestAfterFailureStaysWithinPayloadMemory(t *testing.T) {
+	t.Parallel()
+	for size, want := range map[int]int{1_000_000: largestAtOnce, 100: 2 * largestAtOnce} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			job := chronos.Define(r.Scheduler, chronos.Job{ID: "job"}, func(context.Context, chronos.Execution, string) error { return rig.ErrBoom })
+			job.AfterFailure(func(ctx context.Context, x chronos.Execution, _ string) error { return rig.Busy(time.Minute)(ctx, x) })
+			r.Must(errOf(job.TriggerAll(r.Ctx, slices.Repeat([]string{strings.Repeat("x", size-2)}, 2*largestAtOnce), nil)))
+			r.Start()
+			time.Sleep(time.Second)
+			wantRunning(r, want)
+			time.Sleep(3 * time.Minute)
+			wantItems(r, r.Ledger("job/AfterFailure"), 2*largestAtOnce, chronos.StatusSucceeded, 1)
+		})
+	}
+}
+
 func TestLargestPayloadReachesEachAttempt(t *testing.T) {
 	t.Parallel()
 	payload := largestPayload()
