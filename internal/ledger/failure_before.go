@@ -27,7 +27,7 @@ func FailureBefore(r *store.Reader, job, followerID string) (Failure, error) {
 		return Failure{}, err
 	}
 	if p.GetJob() != job {
-		return Failure{}, fmt.Errorf("chronos: execution %s does not follow job %s; undo the edit of its Follow", followerID, job)
+		return Failure{}, fmt.Errorf("execution %s does not follow job %s; undo the edit of its Follow", followerID, job)
 	}
 	x, err := r.Execution(job, p.Execution)
 	wasErased := x == nil && p.Error == "" && p.Status != store.Status_STATUS_LOST // a lost one may never have had an error
@@ -44,7 +44,7 @@ func FailureBefore(r *store.Reader, job, followerID string) (Failure, error) {
 		payload, err = payloadOfFailure(r, job, p.Execution, x)
 	}
 	if err == nil && payload == nil {
-		err = fmt.Errorf("chronos: the payload of the failed execution %s is gone, by retention, an erasure, or the removal of its job or schedule; act on the failure by hand, and dismiss this call",
+		err = fmt.Errorf("the payload of the failed execution %s is gone, by retention, an erasure, or the removal of its job or schedule; act on the failure by hand, and dismiss this call",
 			store.JoinID(job, p.Execution))
 	}
 	return Failure{p.Execution, x, payload.GetData()}, err

@@ -194,7 +194,7 @@ func TestAfterFailureMakesUpNoPayload(t *testing.T) {
 				p.actWith(func(context.Context, chronos.Execution) error { return chronos.RetryAfter(4*time.Hour, rig.ErrBoom) })
 				fail(p)
 				p.want(4*time.Hour+time.Minute, "a bad: failed, boom")
-				if x := p.Executions(afterMail)[0]; !strings.Contains(x.Error, "is gone") {
+				if x := p.Executions(afterMail)[0]; !strings.HasPrefix(x.Error, "chronos: the payload of") || !strings.Contains(x.Error, "is gone") {
 					p.t.Errorf("the call is %s: %q", x.Status, x.Error)
 				}
 			})
