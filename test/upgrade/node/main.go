@@ -79,6 +79,9 @@ var addBackups = func(*chronos.Options) {}
 // stopMidMigration is set in the same way.
 var stopMidMigration func(context.Context, *chronos.Scheduler) (census json.RawMessage, err error)
 
+// defineJobs is replaced in the same way.
+var defineJobs = func(*chronos.Scheduler) {}
+
 // handlers gets further ones in the same way.
 var handlers = map[string]func(context.Context, chronos.Execution) error{"work": work, "hold": hold}
 
@@ -118,6 +121,7 @@ func run(node, dir, peers string) error {
 			return err
 		}
 	}
+	defineJobs(s)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go carryOutOrders(ctx, s)
