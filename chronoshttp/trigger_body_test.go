@@ -66,11 +66,17 @@ func TestLargeBodiesTakeTurns(t *testing.T) {
 			synctest.Wait()
 		}
 		stored := func() int { return len(decode[executionsJSON](r.get(base + "/executions")).Items) }
-		for range largeBodiesAtOnce {
-			stalled, _ := io.Pipe()
-			defer stalled.Close()
-			send(stalled, len(large), 1)
+		// takeTurns gives all turns to senders that stall, and returns the last of them.
+		takeTurns := func() (sender *io.PipeWriter) {
+			for range largeBodiesAtOnce {
+				stalled, w := io.Pipe()
+				t.Cleanup(func() { _ = stalled.Close() })
+				send(stalled, len(large), 1)
+				sender = w
+			}
+			return sender
 		}
+		slow := takeTurns()
 		http1, http2 := strings.NewReader(large), strings.NewReader(large)
 		send(http1, len(large), 1)
 		send(http2, len(large), 2)
@@ -80,5 +86,13 @@ func TestLargeBodiesTakeTurns(t *testing.T) {
 		equal(t, "items while others have the turns", stored(), 1)
 		r.pass(uploadPatience)
 		equal(t, "items beside slow senders", stored(), 4)
+
+		takeTurns()
+		_, _ = io.WriteString(slow, large)
+		_ = slow.Close()
+		synctest.Wait()
+		equal(t, "items while a slow sender waits for a new turn", stored(), 4)
+		r.pass(uploadPatience)
+		equal(t, "items after that turn", stored(), 5)
 	})
 }

@@ -49,6 +49,9 @@ func TestBackupWithWork(t *testing.T) {
 			return err
 		}
 	}
+	due := func(kind DueKind) func(*Tx) error {
+		return func(tx *Tx) error { return tx.PutDue(DueEntry{At: 1, Kind: kind, Job: "j", Exec: exec}) }
+	}
 	raw := func(key string, payload ...byte) func(*Tx) error {
 		return func(tx *Tx) error { return tx.Load([]byte(key), payload) }
 	}
@@ -65,7 +68,9 @@ func TestBackupWithWork(t *testing.T) {
 		"an item in its line":            {active(Wait_WAIT_TURN, member("g", LineList, 3)), nil},
 		"a line without its item":        {func(tx *Tx) error { return tx.InsertMember(member("g", LineList, 3)) }, ErrCorrupt},
 		"an attempt on a node":           {active(Wait_WAIT_ASSIGNED), ErrCorrupt},
-		"a deadline of no execution":     {func(tx *Tx) error { return tx.PutDue(DueEntry{At: 1, Kind: DueDeadline, Job: "j", Exec: exec}) }, ErrCorrupt},
+		"a deadline of no execution":     {due(DueDeadline), ErrCorrupt},
+		"a retry of no execution":        {due(DueReady), ErrCorrupt},
+		"an expiry of no execution":      {due(DueExpiry), ErrCorrupt},
 		"an ended execution":             {raw(prefixExecutions+"j\x00"+exec, ended...), nil},
 		"without a job in its key":       {raw(prefixExecutions+"\x00"+exec, ended...), ErrFormat},
 		"with a note that is no text":    {raw(prefixExecutions+"j\x00"+exec, notText...), ErrCorrupt},

@@ -202,6 +202,22 @@ func TestAfterFailureMakesUpNoPayload(t *testing.T) {
 	}
 }
 
+func TestAfterFailureRefusesTheFailureOfAnotherJob(t *testing.T) {
+	t.Parallel()
+	withPostOffice(t, chronos.Job{}, func(p *postOffice) {
+		s := p.Scheduler()
+		edited, err := s.Get(p.ctx, afterMail)
+		p.must(err)
+		edited.Follow.Job = "other"
+		p.must(errOf(s.PutAll(p.ctx, []chronos.Job{{ID: "other", Handler: "mail"}, edited})))
+		p.must(errOf(s.Trigger(p.ctx, "other", chronos.TriggerRequest{})))
+		p.want(time.Minute)
+		if x := p.Executions(afterMail)[0]; !strings.Contains(x.Error, "does not follow job mail") {
+			p.t.Errorf("the call is %s: %q", x.Status, x.Error)
+		}
+	})
+}
+
 func TestEraseRemovesTheCallsOfAfterFailure(t *testing.T) {
 	t.Parallel()
 	withPostOffice(t, chronos.Job{Delivery: chronos.AtMostOnce}, func(p *postOffice) {
