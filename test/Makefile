@@ -82,9 +82,9 @@ put-back: # tar, cp and rsync make copies and put them back, also over old files
 
 SCALE ?= 1
 .PHONY: memory small-container
-memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items
+memory: # peak memory with real payloads: queues, failures, a restore and a join, with SCALE times the usual number of items
 	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -skip TestSmallContainer -scale $(SCALE)
-small-container: # a backlog in 128 MiB; needs the right to make a control group
+small-container: # backlogs of small and of the largest payloads in 128 MiB; needs the right to make a control group
 	$(GO) test ./memory -tags campaign -count=1 -v -run TestSmallContainer
 
 DAYS ?= 365

@@ -5,9 +5,11 @@ package memory
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,7 +43,7 @@ func open(t *testing.T, o chronos.Options) *chronos.Scheduler {
 	return s
 }
 
-// store triggers the items, a hundred in each call.
+// store triggers the items, a hundred or 20 MB in each call, so that the caller's own memory stays small.
 func (b backlog) store(t *testing.T, s *chronos.Scheduler) {
 	t.Helper()
 	job := chronos.Job{ID: "mail", Handler: "mail"}
@@ -62,7 +64,7 @@ func (b backlog) store(t *testing.T, s *chronos.Scheduler) {
 			req.At = time.Now().Add(24 * time.Hour)
 		}
 		requests = append(requests, req)
-		if len(requests) == 100 || n == scaled(b.items)-1 {
+		if len(requests) == min(100, 20_000_000/b.size) || n == scaled(b.items)-1 {
 			_, err := s.TriggerAll(t.Context(), "mail", requests)
 			check(t, err)
 			requests = nil
@@ -109,8 +111,11 @@ func (b backlog) checkWaits(t *testing.T, s *chronos.Scheduler) {
 // limit leaves a part of 256 MiB to the program.
 const limit = 200
 
+// largest is a backlog of the largest payloads. It is more than twice as large as the limit.
+var largest = backlog{items: 500, size: 1_000_000}
+
 func TestStoreAndRun(t *testing.T) {
-	for _, b := range []backlog{{items: 50_000, size: 200}, {items: 50_000, size: 2_000}, {items: 5_000, size: 20_000}, {items: 2_000, size: 200_000}} {
+	for _, b := range []backlog{{items: 50_000, size: 200}, {items: 50_000, size: 2_000}, {items: 5_000, size: 20_000}, {items: 2_000, size: 200_000}, largest} {
 		t.Run(b.String(), func(t *testing.T) {
 			withinMemory(t, limit, t.TempDir, func(dir string) {
 				s := open(t, chronos.Options{Dir: dir})
@@ -123,18 +128,51 @@ func TestStoreAndRun(t *testing.T) {
 
 // Without Parallel, nothing but the node keeps a whole backlog from starting at once.
 func TestBacklogInGroups(t *testing.T) {
-	b := backlog{items: 20_000, size: 20_000, grouped: true}
-	prepare := func() string {
-		dir := t.TempDir()
-		s := open(t, chronos.Options{Dir: dir})
-		b.store(t, s)
-		check(t, s.Close())
-		return dir
+	for _, b := range []backlog{{items: 20_000, size: 20_000}, largest} {
+		t.Run(b.String(), func(t *testing.T) {
+			b.grouped = true
+			prepare := func() string {
+				dir := t.TempDir()
+				s := open(t, chronos.Options{Dir: dir})
+				b.store(t, s)
+				check(t, s.Close())
+				return dir
+			}
+			withinMemory(t, limit, prepare, func(dir string) { b.run(t, open(t, chronos.Options{Dir: dir}), time.Second) })
+		})
 	}
-	withinMemory(t, limit, prepare, func(dir string) { b.run(t, open(t, chronos.Options{Dir: dir}), time.Second) })
 }
 
-var largeStates = []backlog{{items: 200_000, size: 100, reminders: true}, {items: 3_000, size: 100_000}}
+// The items fail faster than AfterFailure acts on them, and keep their payloads until the job is erased.
+func TestFailAndErase(t *testing.T) {
+	withinMemory(t, limit, t.TempDir, func(dir string) {
+		s := open(t, chronos.Options{Dir: dir})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var calls atomic.Int64
+		mail := chronos.Define(s, chronos.Job{ID: "mail", Parallel: 20}, func(context.Context, chronos.Execution, []byte) error {
+			return errors.New("bounced")
+		})
+		mail.AfterFailure(func(_ context.Context, _ chronos.Execution, payload []byte) error {
+			time.Sleep(time.Second)
+			runtime.KeepAlive(payload)
+			if int(calls.Add(1)) == scaled(largest.items) {
+				stop()
+			}
+			return nil
+		})
+		payload := make([]byte, (largest.size-len(`""`))/4*3) // JSON has it in base64
+		for range scaled(largest.items) {
+			_, _ = rand.Read(payload)
+			_, err := mail.Trigger(ctx, payload, chronos.TriggerRequest{})
+			check(t, err)
+		}
+		check(t, s.Run(ctx))
+		check(t, s.DeleteWith(t.Context(), "mail", chronos.DeleteOptions{Erase: true}))
+	})
+}
+
+var largeStates = []backlog{{items: 200_000, size: 100, reminders: true}, {items: 3_000, size: 100_000}, largest}
 
 func TestRestoreAtStart(t *testing.T) {
 	for _, b := range largeStates {
