@@ -1,6 +1,7 @@
 package chronosclient
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,8 +55,24 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 
 func marshalPayload[T any](payload T) ([]byte, error) {
 	data, err := json.Marshal(&payload) // the pointer also finds a MarshalJSON with a pointer receiver
+	if err == nil && len(data) > escapedMax {
+		data, err = marshalUnescaped(&payload)
+	}
 	if err != nil {
 		return nil, invalid("payload", "cannot be stored as JSON: "+err.Error())
 	}
 	return data, nil
+}
+
+// escapedMax is the size of the largest payload that every release takes.
+const escapedMax = 256 << 10
+
+// marshalUnescaped is json.Marshal without its six bytes for each '<', '>' and '&', which can triple an HTML document.
+// Smaller payloads keep these escapes, because other bytes would count as an edit of a schedule.
+func marshalUnescaped[T any](payload *T) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(payload)
+	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), err
 }

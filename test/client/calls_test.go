@@ -311,3 +311,23 @@ func TestOversizedItemStoresNoPartOfItsList(t *testing.T) {
 		must(c.Trigger(r.Ctx, "job", request{Payload: make([]byte, 1_000_000), Key: text(256), Group: text(256), Note: text(1 << 10), Replace: true}))
 	})
 }
+
+// Go's JSON has six bytes for each bracket.
+func TestLargeHTMLIsAPayload(t *testing.T) {
+	alone(t, func(r *rig.Node, _ *balancer, c *chronosclient.Client) {
+		page := strings.Repeat("<b>", 333_332) + "&."
+		got := make(chan string, 3)
+		local := chronos.Define(r.Scheduler, chronos.Job{ID: "page"}, func(_ context.Context, x chronos.Execution, _ string) error {
+			got <- string(x.Payload)
+			return nil
+		})
+		must(local.Trigger(r.Ctx, page, chronos.TriggerRequest{}))
+		must(chronosclient.For[string](c, "page").Trigger(r.Ctx, page, request{}))
+		must(local.Trigger(r.Ctx, "<b>", chronos.TriggerRequest{}))
+		for _, want := range []string{`"` + page + `"`, `"` + page + `"`, `"\u003cb\u003e"`} {
+			if payload := <-got; payload != want {
+				t.Errorf("the payload has %d bytes, want %d", len(payload), len(want))
+			}
+		}
+	})
+}
