@@ -38,6 +38,7 @@ type riverCalls interface {
 	Start(context.Context) error
 	Stop(context.Context) error
 	Insert(context.Context, river.JobArgs, *river.InsertOpts) (*rivertype.JobInsertResult, error)
+	InsertMany(context.Context, []river.InsertManyParams) ([]*rivertype.JobInsertResult, error)
 	InsertManyFast(context.Context, []river.InsertManyParams) (int, error)
 }
 

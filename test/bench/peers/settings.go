@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -50,6 +51,7 @@ type sizes struct {
 	Items             int // in the everyday queue
 	Quiet             time.Duration
 	Large             int // items of 20 KB
+	Steps, Mails      int // in all workflows of a case; in a month
 }
 
 var full = sizes{
@@ -62,6 +64,7 @@ var full = sizes{
 	// If half fail, about 650 items wait for their retry at the end. They have to fit in the tenth that is not measured.
 	Items: 7_000,
 	Quiet: 30 * time.Second, Large: 5_000,
+	Steps: 18_000, Mails: 800_000,
 }
 
 // short proves that every case works; its figures mean nothing. Rows are pruned once
@@ -75,6 +78,7 @@ var short = sizes{
 	Trickle:   2 * time.Second, Log: 2 * time.Second,
 	Items: 100,
 	Quiet: 2 * time.Second, Large: 100,
+	Steps: 900, Mails: 1_000,
 }
 
 // parse reads the command line. With -short, all sizes are small unless they are set.
@@ -114,6 +118,8 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.Items, "items", z.Items, "everyday*: items in the queue; twice as many for three nodes, four times for empty handlers")
 	f.DurationVar(&z.Quiet, "quiet", z.Quiet, "quiet-items, quiet-daily: how long; quiet-customers: their period, with 20 customers for each second")
 	f.IntVar(&z.Large, "large", z.Large, "quiet-large: items of 20 KB")
+	f.IntVar(&z.Steps, "steps", z.Steps, "workflows: steps in all, for each length")
+	f.IntVar(&z.Mails, "mails", z.Mails, "mails: how many are sent")
 	f.IntVar(&z.Many, "many", z.Many, "late-many: jobs due in the same second")
 	f.IntVar(&z.Some, "some", z.Some, "late-some: the same, fewer")
 	f.DurationVar(&z.Late, "late", z.Late, "late-*: how long starts are measured")
@@ -153,6 +159,9 @@ func (s *settings) prepare() error {
 	}
 	if s.Sizes.Items < 10 || s.Sizes.Large < 10 {
 		return errors.New("-items and -large are at least 10")
+	}
+	if s.Sizes.Steps < longWorkflow || s.Sizes.Mails < mailBatch {
+		return fmt.Errorf("-steps is at least %d, and -mails at least %d", longWorkflow, mailBatch)
 	}
 	if s.Sizes.Quiet < time.Second {
 		return errors.New("-quiet is at least 1s")
