@@ -100,13 +100,15 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg                        Config
 		entries                    uint64
-		logBytes, snapshot         int64
+		logBytes, saved, snapshot  int64
 		records                    uint64
 		level                      uint32
 		wantByEntries, wantByBytes bool
 	}{
 		"a short log":               {entries: 8191, logBytes: 64 * mib},
 		"a small state":             {entries: 8192, logBytes: 65 * mib, snapshot: mib, wantByEntries: true, wantByBytes: true},
+		"a compressed log":          {logBytes: 20 * mib, saved: 45 * mib, snapshot: 30 * mib, wantByBytes: true},
+		"only its size pays":        {logBytes: 20 * mib, saved: 450 * mib, snapshot: 31 * mib},
 		"a huge state":              {entries: 1e7, logBytes: 1999 * mib, snapshot: 3000 * mib, records: 1e8},
 		"a huge state is paid for":  {entries: 1e7, logBytes: 2000 * mib, snapshot: 3000 * mib, wantByEntries: true, wantByBytes: true},
 		"a short way back":          {level: Level5, entries: 249_999, logBytes: 512 * mib, snapshot: 3000 * mib},
@@ -117,7 +119,7 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		"at most eight times":       {cfg: Config{SnapshotBytes: mib}, logBytes: 9 * mib, records: 1e8, wantByBytes: true},
 		"no SnapshotBytes":          {cfg: Config{SnapshotBytes: -1}, logBytes: 3000 * mib},
 	} {
-		g := storage.Growth{Bytes: c.logBytes, SnapshotIndex: 100, SnapshotSize: c.snapshot}
+		g := storage.Growth{Bytes: c.logBytes, Saved: c.saved, SnapshotIndex: 100, SnapshotSize: c.snapshot}
 		level := cmp.Or(c.level, Level6)
 		byEntries := c.cfg.hasEntriesForSnapshot(g, 100+c.entries, level)
 		byBytes := c.cfg.hasBytesForSnapshot(g, func() uint64 { return c.records }, level)

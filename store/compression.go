@@ -13,13 +13,8 @@ import (
 // Badger takes a compressed block that is damaged for the end of its table. Reads notice that (memory.Tables), and so does
 // the watch over compactions (compacted_tables.go).
 
-const (
-	// largeRecords is the number of records from which a state is large. Bytes would be a poor measure, because large
-	// values are not in the tables.
-	largeRecords = 400_000
-	// With Zstandard, the tables are a third smaller, but a busy queue loses a fifth of its rate.
-	tableCompression = options.Snappy
-)
+// With Zstandard, the tables are a third smaller, but a busy queue needs a tenth more processor time.
+const tableCompression = options.Snappy
 
 // compresses reports whether the files of a state are compressed. That needs buffers for which a small container has no
 // memory, and which overflow on 32 bits (see Narrow).

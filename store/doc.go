@@ -60,6 +60,8 @@
 // A snapshot is a stream of frames of at most 256 KiB, or one larger record. They are compressed
 // with s2 and have a CRC32C each. Count and digest end the stream.
 //
+// From format 9 on, a large state has compressed tables, and snapshots that are packed like a backup (compression.go).
+//
 // # Guarantees
 //
 //   - What was flushed survives a kill and a power cut (SyncWrites, one sync for each Badger
@@ -101,7 +103,8 @@
 //     table and reports nothing. The next snapshot, start or daily check finds it.
 //   - A bit that flips in a table while it is open is found when its records are read. If it leads a
 //     lookup past a record, only the digest shows it. Badger's own compaction may still panic on such a
-//     table.
+//     table. If that is compressed, the compaction may drop records instead, and reads miss them until the check that
+//     begins within a second has ended.
 //   - The size of the memtable is part of the format: if Badger opens with a smaller one after a crash, it
 //     ends the process.
 //

@@ -59,8 +59,8 @@ func (l *liveSize) read() (bytes int64, known bool) {
 	return max(l.initial+l.grown, 0), l.known
 }
 
-// LiveBytes returns about how large a snapshot or a new copy of the state would be. That is not known until the
-// records have been verified after a start.
+// LiveBytes returns about how large a snapshot or a new copy of the state would be without compression. That is not known
+// until the records have been verified after a start.
 func (s *Store) LiveBytes() (bytes int64, known bool) {
 	g := s.live()
 	if g == nil { // closed

@@ -55,6 +55,11 @@ fulldisk: # a volume that fills up, and the cleanup on it
 fulldisk-ci:
 	$(MAKE) fulldisk FILLS=1
 
+.PHONY: compressed
+compressed: # those four campaigns, and the erasure from the files, in a build for which nearly every state is large enough to be compressed
+	GOFLAGS="$$GOFLAGS -tags=compress_early" $(MAKE) crash powercut bitrot fulldisk
+	$(GO) test ./operation -tags compress_early -count=1 -run 'TestErased|Purge'
+
 # Only the children have 32 bits, because their parent keeps images of whole disks in memory.
 build-child = child=$$(mktemp) && trap "rm $$child" EXIT && CGO_ENABLED=0 GOARCH=$(1) $(GO) test -c -o $$child ./faults
 
@@ -291,5 +296,7 @@ FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s
 figures: everyday everyday-slow quiet memory backup-cost
 	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
 	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
+	$(FIGURES) -count 3 -case '^workflows$$'
+	$(FIGURES) -case '^mails$$'
 	$(FIGURES) -case '^day31$$' -customers 10000
 	$(FIGURES) -case '^(trickle|day31|schedules)$$'

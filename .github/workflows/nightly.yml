@@ -26,6 +26,7 @@ jobs:
           - long
           - race
           - crash powercut disks stops memory soak
+          - compressed
           - cluster failover load upgrade compare
           - rollouts
           - backups

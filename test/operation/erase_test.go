@@ -118,7 +118,8 @@ func inBackup(t *testing.T, s *chronos.Scheduler, text string) []string {
 	return recordsWith(t, &b, text)
 }
 
-// filesWith returns which of raft.db, snapshots, state and the like have a text. It decompresses snapshots.
+// filesWith returns which of raft.db, snapshots, state and the like have a text. It decompresses snapshots, tables
+// and the entries of the log.
 func filesWith(t *testing.T, dir, text string) (found []string) {
 	t.Helper()
 	synctest.Wait()
@@ -128,6 +129,13 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 		}
 		content, _, err := sparse.Read(path)
 		has := bytes.Contains(content, []byte(text))
+		switch {
+		case has:
+		case d.Name() == "raft.db":
+			has = inCompressedEntries(content, text)
+		case filepath.Ext(path) == ".sst":
+			has = inCompressedBlocks(content, text)
+		}
 		if d.Name() == "state.bin" {
 			whole, _ := os.ReadFile(path)
 			has = len(recordsWith(t, bytes.NewReader(whole[bytes.Index(whole, []byte("chronos\x00")):]), text)) > 0

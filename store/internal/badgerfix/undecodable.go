@@ -1,6 +1,7 @@
 package badgerfix
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"reflect"
@@ -85,23 +86,33 @@ func (s *Sources) add(source y.Iterator) {
 	}
 }
 
-// Err returns an error if the iterator has skipped a block. Call it after each move, because a seek clears the error.
-func (s *Sources) Err() error {
-	if err := firstError(s.single); err != nil {
-		return err
-	}
+// ErrAfterSeek returns an error if the iterator has skipped a block. Call it after each seek, because the next may clear
+// the error.
+func (s *Sources) ErrAfterSeek() error {
+	err := firstError(s.single)
 	for i := range s.levels {
 		l := &s.levels[i]
-		all := levelIterators.of(l.ConcatIterator)
-		position := max(levelPosition.of(l.ConcatIterator), 0)
-		passed := all[min(l.checked, position):min(max(l.checked, position)+1, len(all))]
-		l.checked = position
-		if err := firstError(passed); err != nil {
-			return err
-		}
+		l.checked = l.position()
+		err = cmp.Or(err, firstError(levelIterators.of(l.ConcatIterator)))
 	}
-	return nil
+	return err
 }
+
+// ErrAfterNext is ErrAfterSeek for the steps since the last check. It looks only at the tables that they have passed.
+func (s *Sources) ErrAfterNext() error {
+	err := firstError(s.single)
+	for i := range s.levels {
+		l := &s.levels[i]
+		from, to := l.checked, l.position()
+		l.checked = to
+		all := levelIterators.of(l.ConcatIterator)
+		err = cmp.Or(err, firstError(all[min(from, to):min(max(from, to)+1, len(all))]))
+	}
+	return err
+}
+
+// position returns the index of the table that the level reads, which may be one beyond the last.
+func (l *level) position() int { return max(levelPosition.of(l.ConcatIterator), 0) }
 
 func firstError(iterators []*table.Iterator) error {
 	for _, it := range iterators {

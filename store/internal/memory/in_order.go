@@ -95,10 +95,13 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 		// Otherwise one step would pass any number of deleted records. The newest version of a key comes first.
 		t.it, t.sources = t.view.badgerState.tables.newIterator(badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
 	}
-	if !t.follows || !t.stepTo(key) {
+	if t.follows && t.stepTo(key) {
+		err = t.sources.ErrAfterNext()
+	} else {
 		t.it.Seek(key)
+		err = t.sources.ErrAfterSeek()
 	}
-	if err := t.sources.Err(); err != nil {
+	if err != nil {
 		t.follows = false // so that the next key meets the damage, too
 		return nil, damage.Classify(err)
 	}

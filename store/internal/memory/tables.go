@@ -63,7 +63,7 @@ func (t *Tables) readCompressed(key []byte) ([]byte, error) {
 	defer it.Close()
 	sources := badgerfix.SourcesOf(it)
 	it.Rewind() // to the newest version
-	if err := sources.Err(); err != nil {
+	if err := sources.ErrAfterSeek(); err != nil {
 		return nil, damage.Classify(err)
 	}
 	if !it.Valid() || it.Item().IsDeletedOrExpired() {
@@ -163,6 +163,9 @@ func (c *cursor) seek(key []byte) (err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	c.it.Seek(key)
+	if err := c.sources.ErrAfterSeek(); err != nil {
+		return damage.Classify(err)
+	}
 	return c.load()
 }
 
@@ -171,15 +174,15 @@ func (c *cursor) next() (err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	c.it.Next()
+	if err := c.sources.ErrAfterNext(); err != nil {
+		return damage.Classify(err)
+	}
 	return c.load()
 }
 
 // load reads the record at the iterator's position and checks it. It clears inPrefix after the last
 // record with the prefix.
 func (c *cursor) load() error {
-	if err := c.sources.Err(); err != nil {
-		return damage.Classify(err)
-	}
 	c.inPrefix = c.it.Valid()
 	if !c.inPrefix {
 		return nil
