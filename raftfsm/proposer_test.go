@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -158,9 +159,10 @@ func TestProposerLimits(t *testing.T) {
 	p := startProposer(f)
 	defer f.end(p)
 	for name, cmds := range map[string][]*Command{
-		"bytes":  {noted("", command.MaxBytes)},
-		"weight": {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, command.MaxWeight)}}}},
-		"second": {noted("", 1), noted("", command.MaxBytes)},
+		"bytes":   {noted(strings.Repeat("x", command.MaxBytes), 0)},
+		"payload": {noted("", 1<<20)},
+		"weight":  {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, command.MaxWeight)}}}},
+		"second":  {noted("", 1), noted("", 1<<20)},
 	} {
 		if _, err := p.propose(t.Context(), cmds); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s: %v", name, err)
