@@ -218,8 +218,8 @@ func largest(t *testing.T, s *chronos.Scheduler, job chronos.Job, name string) i
 		return valid(t, s, j)
 	}
 	low := 1
-	for !fits(low) { // a URL has a least length
-		if low *= 2; low > 1<<10 {
+	for !fits(low) { // a URL has a least length, and Expires a least duration
+		if low *= 2; low > 1<<20 {
 			t.Fatalf("Put takes no Job.%s", name)
 		}
 	}
