@@ -81,7 +81,7 @@ type Config struct {
 	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. The limit grows by
 	// SnapshotBytes with each million records of the state, up to eight times the value. raft.db grows with the
 	// entries between snapshots. Default: two thirds of the last snapshot, at least 64 MiB, and
-	// below feature level 6 at most 512 MiB.
+	// below feature level 6 at most 512 MiB. Only the two thirds count entries by their compressed size.
 	SnapshotBytes int64
 
 	// CommitTimeout is how soon a leader without new entries repeats to its followers how far the log is committed.

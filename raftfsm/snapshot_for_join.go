@@ -13,7 +13,7 @@ const newMembersMax = 64
 
 // paysForNewMember reports whether a new member should get a fresh snapshot. Applying a long log at full speed takes
 // twice the memory of loading its result, and writes several times as much.
-func paysForNewMember(g storage.Growth) bool { return g.Bytes > max(8<<20, g.SnapshotSize/8) }
+func paysForNewMember(g storage.Growth) bool { return g.Bytes+g.Saved > max(8<<20, g.SnapshotSize/8) }
 
 // snapshotForNewMember takes a snapshot of a long log, before Raft can send that log to a node that joins. It
 // waits only for a part of the time that the node has for its start.

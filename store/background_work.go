@@ -206,7 +206,7 @@ func (s *Store) checkDisk() time.Duration {
 			_ = s.fail(err)
 		}
 		if mayHaveCompacted {
-			s.checkCompacted(g)
+			s.checkCompactedSoon(g)
 		}
 		if s.guard != nil && (mustRest || g.mayWrite()) {
 			next = min(next, s.guard.NextCheck())
@@ -310,6 +310,11 @@ func (s *Store) verifyAndReport() {
 	if err == nil || s.ctx.Err() != nil || s.live() != g {
 		return // without damage, interrupted, or replaced by a restore
 	}
+	s.reportDamage(err)
+}
+
+// reportDamage tells the log and OnCorrupt that a check has failed.
+func (s *Store) reportDamage(err error) {
 	s.log.Error("chronos: state failed its check", "path", s.layout.Path, "error", err,
 		"advice", "fix the cause of the error, often the disk, then restart this node")
 	if s.opts.OnCorrupt != nil {

@@ -62,9 +62,9 @@ func fitsOneTransaction(changes, size int) bool {
 }
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
-// its blocks from mapped files, and only a large state has compressed ones (compression.go). At most one memtable waits to be written, so that a bulk load
-// becomes slower instead of larger. Badger's checks for conflicts and damage are off: the store has one
-// writer at a time, and a checksum in each record.
+// its blocks from mapped files, and only a large state has compressed ones (compression.go). At most one
+// memtable waits to be written, so that a bulk load becomes slower instead of larger. Badger's checks for
+// conflicts and damage are off: the store has one writer at a time, and a checksum in each record.
 func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b := badger.DefaultOptions(dir)
 	b.InMemory = o.InMemory

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"errors"
+
 	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/chronos-go/chronos/internal/container"
@@ -29,6 +31,18 @@ func (s *Store) Compresses() bool {
 	return s.opts.compresses(applied.GetLevel(), applied.GetRecords())
 }
 
+// compressFromTheStart spares a large state the uncompressed tables of the compactions before its first write.
+func (s *Store) compressFromTheStart() error {
+	if !s.Compresses() || s.opts.Copied || s.checkSpace(s.gen) != nil {
+		return nil
+	}
+	err := s.gen.writeToBadger(func() error { return s.prepareWrite(s.gen, ownRecordsOnly) })
+	if errors.Is(err, ErrDiskFull) { // a later write does it
+		return nil
+	}
+	return err
+}
+
 // compressIfLarge has Badger compress its further tables once the state is large. The caller holds g.writing.
 func (s *Store) compressIfLarge(g *generation) error {
 	if g.askedToCompress || !s.Compresses() {
@@ -51,7 +65,7 @@ func (s *Store) compressIfLarge(g *generation) error {
 func (s *Store) noteCompressed(g *generation) error {
 	s.current.Lock()
 	defer s.current.Unlock()
-	if s.current.name == g.name && !g.compressed.Load() {
+	if s.current.name == g.name {
 		if err := s.checkNewFiles(); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -229,7 +230,7 @@ func TestReadsNoticeADamagedBlock(t *testing.T) {
 	}
 	reads := map[string]func(*Reader) error{
 		"lookups": each, "a scan": scans(false, count, count), "a reverse scan": scans(true, count, count),
-		"short scans": scans(false, 1, 3), "short reverse scans": scans(true, 1, 3),
+		"short scans": scans(false, 1, 3), "short reverse scans": scans(true, 1, 100),
 		"lookups in order": func(r *Reader) error {
 			r.InOrder()
 			return each(r)
@@ -252,32 +253,65 @@ func TestReadsNoticeADamagedBlock(t *testing.T) {
 	}
 }
 
+// beforeCompaction opens a store with two compressed tables, which Badger merges within a second. It returns the path of the first.
+func beforeCompaction(t *testing.T, o Options) (*Store, string) {
+	t.Helper()
+	s := withJobs(t, o, codec.CompressedFormat, manyJobs)
+	jobs(t, s, 0, 1)
+	closeStore(t, s)
+	s = open(t, o)
+	synctest.Wait()
+	return s, compressedTables(t, s)[0]
+}
+
 func TestCompactionOfADamagedTable(t *testing.T) {
 	t.Parallel()
 	for _, isDamaged := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			o := compressing(t)
-			closeStore(t, withJobs(t, o, codec.CompressedFormat, manyJobs))
 			heard := make(chan error, 2)
 			o.OnCorrupt = func(err error) { heard <- err }
-			s := open(t, o)
-			time.Sleep(time.Second)
-			jobs(t, s, 0, 1)
-			closeStore(t, s)
-
-			s = open(t, o) // with two tables, of which the first is not read any more
-			first := compressedTables(t, s)[0]
-			synctest.Wait()
+			s, first := beforeCompaction(t, o)
 			if isDamaged {
 				spoilBlocks(t, first)
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(3 * time.Second)
 			if _, err := os.Stat(first); !errors.Is(err, os.ErrNotExist) {
 				t.Fatalf("the table is still there: %v", err)
 			}
 			if (len(heard) > 0) != isDamaged {
 				t.Errorf("damaged: %v; %d reports", isDamaged, len(heard))
 			}
+			wantCompressed(t, s, "after a compaction before the first write", true)
 		})
 	}
+}
+
+func TestHeldTableStaysInADirectoryThatWasPutBack(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("an open directory cannot be moved")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		o := compressing(t)
+		s, first := beforeCompaction(t, o)
+		earlier := takeImage(t, o.Dir)
+		s.live().checkWaits.Store(true) // so that no check comes between the compaction and the move
+		time.Sleep(3 * time.Second)
+		if slices.Contains(compressedTables(t, s), first) {
+			t.Fatal("there was no compaction")
+		}
+		if err := os.Rename(s.layout.Path, s.layout.Path+".moved"); err != nil {
+			t.Fatal(err)
+		}
+		earlier.write(t, o.Dir)
+		g := s.live()
+		checked := s.checkCompacted(g)
+		if err := s.Close(); checked != nil || !errors.Is(err, ErrDisplaced) || s.checkCompacted(g) != nil {
+			t.Errorf("the check returns %v, and Close %v", checked, err)
+		}
+		if _, err := os.Stat(first); err != nil {
+			t.Errorf("the copy has lost its table: %v", err)
+		}
+	})
 }

@@ -103,8 +103,8 @@
 //     table and reports nothing. The next snapshot, start or daily check finds it.
 //   - A bit that flips in a table while it is open is found when its records are read. If it leads a
 //     lookup past a record, only the digest shows it. Badger's own compaction may still panic on such a
-//     table. If that is compressed, the compaction may drop records instead, and reads miss them until the check that
-//     begins within a second has ended.
+//     table. If that is compressed, the compaction may drop records instead, which is reported after about a
+//     second (OnCorrupt). Until then, reads miss them.
 //   - The size of the memtable is part of the format: if Badger opens with a smaller one after a crash, it
 //     ends the process.
 //

@@ -74,6 +74,7 @@ func (s *Store) detach(g *generation) {
 	g.lockWriting()
 	defer g.unlockWriting()
 	if s.pauseLocked(g) == nil && g.isPaused() && !g.closed {
+		g.abandonHeld()
 		g.fix.Detach()
 	}
 }

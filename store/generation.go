@@ -53,6 +53,7 @@ type generation struct {
 	askedToCompress    bool                 // see compressIfLarge
 
 	compressed atomic.Bool // some tables are, or soon will be
+	checkWaits atomic.Bool // a call of checkCompacted has yet to look at the tables
 	holding    sync.Mutex  // guards held
 	held       heldTables  // nil once Badger closes
 

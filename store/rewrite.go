@@ -141,7 +141,8 @@ func (w *rewrite) copyChanges() (changes int, err error) {
 }
 
 // eachChange calls fn with each record whose newest version in tables is above since, in key order. The value of a
-// deleted record is nil. It leaves out the store's own records.
+// deleted record is nil. It leaves out the store's own records. If Badger skips a damaged block, the digest in switchOver
+// shows that.
 func (w *rewrite) eachChange(tables *memory.Tables, since uint64, fn func(key, value []byte) error) error {
 	it := badgerfix.NewIterator(tables.Txn, badger.IteratorOptions{AllVersions: true, SinceTs: since})
 	defer it.Close()

@@ -197,6 +197,9 @@ func (s *Store) open() (err error) {
 	if err != nil {
 		return err
 	}
+	if err := s.compressFromTheStart(); err != nil {
+		return err
+	}
 	s.wg.Go(s.runFlusher)
 	s.startMaintenance()
 	s.watchDisk()

@@ -18,7 +18,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-func TestSlowSaveReplacesNoNewerOne(t *testing.T) {
+func TestStepWaitsForASlowSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newExecution(t)
 		x.Node.Save = func(ctx context.Context, number uint64, offset int, data []byte) error {
@@ -219,5 +219,22 @@ func (x *execution) wantStepsOnDisk(seed uint64) {
 		if want := x.byName[step.Name].saved; !proto.Equal(step, want) {
 			x.t.Fatalf("seed %d: the disk has %v, the Runner %v", seed, step, want)
 		}
+	}
+}
+
+func TestSaveThatArrivesAfterItsErrorReplacesNoNewerOne(t *testing.T) {
+	x := newExecution(t)
+	x.succeed("a")
+	var arrive func() error
+	x.Node.Save = func(ctx context.Context, number uint64, offset int, data []byte) error {
+		arrive = func() error { return x.save(ctx, number, offset, data) }
+		return errBoom
+	}
+	wantError(t, errorOf(x.step("b", nil)), errBoom)
+	x.Node.Save = x.save
+	x.succeed("c")
+	wantError(t, arrive(), nil)
+	if got := x.storedNames(); !slices.Equal(got, []string{"a", "b", "c"}) {
+		t.Errorf("the checkpoint has %q", got)
 	}
 }

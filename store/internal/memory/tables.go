@@ -81,6 +81,15 @@ func (t *Tables) newIterator(o badger.IteratorOptions) (it *badger.Iterator, sou
 	return it, sources
 }
 
+// checkBlockAfter returns an error if the records after a key cannot be decompressed. A reverse seek passes through them,
+// forgets that error, and then returns the block before them twice.
+func (t *Tables) checkBlockAfter(key []byte) error {
+	it, sources := t.newIterator(badger.IteratorOptions{AllVersions: true})
+	defer it.Close()
+	it.Seek(append(bytes.Clone(key), 0))
+	return sources.ErrAfterSeek()
+}
+
 // ValueOf returns the checked value of an item of t.Txn, in buffer if that is large enough.
 func (t *Tables) ValueOf(item *badger.Item, buffer []byte) ([]byte, error) {
 	value, err := item.ValueCopy(buffer)
@@ -162,6 +171,11 @@ func (c *cursor) begin(start []byte) error {
 func (c *cursor) seek(key []byte) (err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	if c.reverse && c.tables.mayBeCompressed() {
+		if err := c.tables.checkBlockAfter(key); err != nil {
+			return damage.Classify(err)
+		}
+	}
 	c.it.Seek(key)
 	if err := c.sources.ErrAfterSeek(); err != nil {
 		return damage.Classify(err)
