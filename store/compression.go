@@ -33,10 +33,13 @@ func (s *Store) Compresses() bool {
 
 // compressFromTheStart spares a large state the uncompressed tables of the compactions before its first write.
 func (s *Store) compressFromTheStart() error {
-	if !s.Compresses() || s.opts.Copied || s.checkSpace(s.gen) != nil {
+	if !s.Compresses() || s.opts.Copied {
 		return nil
 	}
-	err := s.gen.writeToBadger(func() error { return s.prepareWrite(s.gen, ownRecordsOnly) })
+	err := s.checkSpace(s.gen)
+	if err == nil {
+		err = s.gen.writeToBadger(func() error { return s.prepareWrite(s.gen, ownRecordsOnly) })
+	}
 	if errors.Is(err, ErrDiskFull) { // a later write does it
 		return nil
 	}

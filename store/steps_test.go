@@ -78,13 +78,14 @@ func TestAppendedStepsKeepTheirOrder(t *testing.T) {
 	changes, err := EncodeStepChanges([]*StepChange{
 		{Step: FailedStep("card", 2, &StepError{Handled: true}), KeepsPlace: true}, {Step: &Step{Name: "again"}},
 		{Step: FailedStep("wallet", 3, &StepError{})}, {Step: &Step{Name: "sleep", Over: true}, KeepsPlace: true},
+		{Step: &Step{Name: "again", At: 4}, KeepsPlace: true},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got, err := StepsOf(&Checkpoint{Format: FormatSteps, Data: append(data, changes...)})
 	want := &Steps{
-		List:      []*Step{{Name: "sleep", Over: true}, FailedStep("card", 2, &StepError{Handled: true}), {Name: "again"}},
+		List:      []*Step{{Name: "sleep", Over: true}, FailedStep("card", 2, &StepError{Handled: true}), {Name: "again", At: 4}},
 		Unhandled: []*Step{FailedStep("wallet", 3, &StepError{})}, OwnFailure: &OwnFailure{},
 	}
 	if err != nil || !proto.Equal(got, want) {

@@ -3,8 +3,6 @@ package steps
 import (
 	"slices"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/storederr"
 	"github.com/chronos-go/chronos/store"
@@ -17,7 +15,7 @@ import (
 const maxBytes = 256 << 10
 
 // sizeInList returns what a step adds to the encoded list.
-func sizeInList(step *store.Step) int { return 1 + protowire.SizeBytes(step.SizeVT()) }
+func sizeInList(step *store.Step) int { return (&store.Steps{List: []*store.Step{step}}).SizeVT() }
 
 // loadOnce reads the steps of earlier attempts.
 func (r *Runner) loadOnce() error {
