@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270103193652-c5b68ed6cd1f
+	github.com/chronos-go/chronos v0.0.0-20270104030947-e38257522687
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
