@@ -92,7 +92,7 @@ func firstIDAfter(id string) (string, error) {
 	if id == "" {
 		return "", nil
 	}
-	return id + "\x00", checkID("id", id)
+	return id + "\x00", checkPosition("id", id)
 }
 
 // readIfMatches reads a job and reports whether it exists and its labels match.

@@ -363,7 +363,14 @@ func (j *Job) checkFollow() error {
 }
 
 // checkID refuses an ID that is empty, too long, or has characters that are not allowed.
-func checkID(field, id string) error {
+func checkID(field, id string) error { return checkIDWith(field, id, suggestionFor) }
+
+// checkPosition is checkID for the place from which a list continues. Another ID would be no advice there.
+func checkPosition(field, id string) error {
+	return checkIDWith(field, id, func(string) string { return "" })
+}
+
+func checkIDWith(field, id string, suggestion func(id string) string) error {
 	if id == "" {
 		return invalid(field, "is required")
 	}
@@ -374,7 +381,7 @@ func checkID(field, id string) error {
 		if isLetterOrDigit(c) || (i > 0 && strings.ContainsRune(idPunctuation, c)) {
 			continue
 		}
-		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit%s", id, c, i, suggestionFor(id))
+		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit%s", id, c, i, suggestion(id))
 	}
 	return nil
 }
