@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270104030947-e38257522687
+require github.com/chronos-go/chronos v0.0.0-20270104033050-c792e6e8a29c
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270104030947-e38257522687
+	github.com/chronos-go/chronos v0.0.0-20270104033050-c792e6e8a29c
 	go.yaml.in/yaml/v3 v3.0.6
 )
 

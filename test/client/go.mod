@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/test/client
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270104030947-e38257522687
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270104030947-e38257522687
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270104030947-e38257522687
+	github.com/chronos-go/chronos v0.0.0-20270104033050-c792e6e8a29c
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270104033050-c792e6e8a29c
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270104033050-c792e6e8a29c
 )
 
 require (
