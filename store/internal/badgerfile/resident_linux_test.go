@@ -1,6 +1,13 @@
 package badgerfile
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/dgraph-io/badger/v4"
+)
 
 func TestParseMapping(t *testing.T) {
 	for _, c := range []struct {
@@ -26,5 +33,26 @@ func TestParseMapping(t *testing.T) {
 		if want := c.file != ""; ok != want || ok && (m != c.want || file != c.file) {
 			t.Errorf("%q: %x %q %v", c.line, m, file, ok)
 		}
+	}
+}
+
+// Another mapped file may be closed at any moment, and its addresses used again.
+func TestOnlyListedTablesAreReleased(t *testing.T) {
+	dir := t.TempDir()
+	if err := NewTableWriter(badger.DefaultOptions(dir)).Finish(); err != nil {
+		t.Fatal(err)
+	}
+	other, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	mapped, err := syscall.Mmap(int(other.Fd()), 0, 1, syscall.PROT_READ, syscall.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = syscall.Munmap(mapped) }()
+	if found := MappedTables(dir); len(found) > 0 {
+		t.Errorf("a directory without tables has %d mappings", len(found))
 	}
 }
