@@ -11,8 +11,8 @@
 //   - [A monthly bill] (MonthlyBill): each customer has a schedule, and no period may be left out.
 //   - [A monitor] (Monitor): many things are checked often, and only the present counts.
 //
-// The same page says [which call to take] to stop a customer, to avoid duplicates and to choose a first run. The next
-// five sections are the short form of the [tutorial]. The [manual] has the rest, and the [guarantees].
+// The next five sections are the short form of the [tutorial]. The [manual] has the rest, such as how to
+// [stop a customer] or to [avoid duplicates], and the [guarantees].
 //
 // # Open
 //
@@ -132,7 +132,8 @@
 // [A queue of mails]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-queue-of-mails
 // [A monthly bill]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-monthly-bill
 // [A monitor]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-monitor
-// [which call to take]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#which-call-to-take
+// [stop a customer]: https://github.com/chronos-go/chronos/blob/main/docs/customers.md#stop-a-customer
+// [avoid duplicates]: https://github.com/chronos-go/chronos/blob/main/docs/queue.md#avoid-duplicates
 // [tutorial]: https://github.com/chronos-go/chronos/blob/main/docs/tutorial.md
 // [manual]: https://github.com/chronos-go/chronos/blob/main/README.md#pages
 // [guarantees]: https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#guarantees

@@ -19,7 +19,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// These tests play the tables of docs/concepts.md with the jobs of example_tasks_test.go. They begin on 1 January 2000.
+// These tests play the tables of the manual with the jobs of example_tasks_test.go. They begin on 1 January 2000.
 
 const oneDay = 24 * time.Hour
 
@@ -165,10 +165,10 @@ func (p *service) watch(url string) {
 	p.AdvanceToDue("monitor")
 }
 
-// playTable plays each row of the table below a heading. The first cell names the row.
-func playTable(t *testing.T, heading string, plays map[string]func(*service)) {
+// playTable plays each row of the table below a heading of the manual. The first cell names the row.
+func playTable(t *testing.T, name, heading string, plays map[string]func(*service)) {
 	t.Parallel()
-	page, err := os.ReadFile("docs/concepts.md")
+	page, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +188,7 @@ func playTable(t *testing.T, heading string, plays map[string]func(*service)) {
 }
 
 func TestTaskCleanUp(t *testing.T) {
-	playTable(t, "A clean-up", map[string]func(*service){
+	playTable(t, "docs/concepts.md", "A clean-up", map[string]func(*service){
 		"a failure": func(p *service) {
 			p.answer("delete", rig.ErrBoom)
 			p.want(oneDay, "clean-up", times(3, "delete")...)
@@ -229,7 +229,7 @@ func TestTaskCleanUp(t *testing.T) {
 }
 
 func TestTaskMailQueue(t *testing.T) {
-	playTable(t, "A queue of mails", map[string]func(*service){
+	playTable(t, "docs/concepts.md", "A queue of mails", map[string]func(*service){
 		"a failure": func(p *service) {
 			p.answer("first", rig.ErrBoom)
 			p.send("ada", "first")
@@ -277,7 +277,7 @@ func TestTaskMailQueue(t *testing.T) {
 }
 
 func TestTaskMonthlyBill(t *testing.T) {
-	playTable(t, "A monthly bill", map[string]func(*service){
+	playTable(t, "docs/concepts.md", "A monthly bill", map[string]func(*service){
 		"a failure": func(p *service) {
 			p.answer("ada 2000-01", rig.ErrBoom)
 			p.subscribe("ada", 1)
@@ -386,7 +386,7 @@ func TestTaskReportsEnd(t *testing.T) {
 }
 
 func TestTaskMonitor(t *testing.T) {
-	playTable(t, "A monitor", map[string]func(*service){
+	playTable(t, "docs/concepts.md", "A monitor", map[string]func(*service){
 		"a failure": func(p *service) {
 			p.answer("shop is up", rig.ErrBoom)
 			p.watch("shop")
@@ -450,7 +450,7 @@ func (p *service) wantBillsUpToMarch(want ...string) {
 }
 
 func TestChooseHowToStopACustomer(t *testing.T) {
-	playTable(t, "Stop a customer", map[string]func(*service){
+	playTable(t, "docs/customers.md", "Stop a customer", map[string]func(*service){
 		"leaves now": func(p *service) {
 			p.declined()
 			p.must(unsubscribe(p.ctx, p.bill, "ada"))
@@ -564,7 +564,7 @@ func TestChooseHowToAvoidDuplicates(t *testing.T) {
 			p.want(0, "mail", want...)
 		}
 	}
-	playTable(t, "Avoid duplicates", map[string]func(*service){
+	playTable(t, "docs/queue.md", "Avoid duplicates", map[string]func(*service){
 		"once for each event":            sends(chronos.TriggerRequest{Key: "receipt/17"}, "1"),
 		"with the newest data or time":   sends(chronos.TriggerRequest{Replace: true}, "2", "3", "4"),
 		"unless it is already under way": sends(chronos.TriggerRequest{Unique: true}, "1", "4"),
@@ -605,7 +605,7 @@ func TestChooseTheFirstRun(t *testing.T) {
 			}
 		}
 	}
-	playTable(t, "Choose the first run", map[string]func(*service){
+	playTable(t, "docs/schedules.md", "Choose the first run", map[string]func(*service){
 		"at `t`, and then after each interval":                       firstRun(chronos.Every(oneDay).StartingAt(start), "Jan 3 15:30"),
 		"at its usual times, but not before `t`":                     firstRun(chronos.Cron("0 9 * * *").From(start), "Jan 4 09:00"),
 		"in step with `t`, also before `t`":                          firstRun(chronos.Every(oneDay).Anchor(start), "Jan 1 15:30"),

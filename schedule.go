@@ -254,7 +254,7 @@ func (s Schedule) UntilDay(day string) Schedule {
 // by up to 15 minutes, such as time.Now(). Storing the schedule again does not repeat that run.
 //
 // If it replaces a schedule that is under way, a t that has passed does not run. Under MisfireAll, it is then owed: see
-// docs/concepts.md#change-a-customers-plan.
+// docs/customers.md#change-a-customers-plan.
 func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.StartingAt(t)} }
 
 // Anchor sets the time to which the due times of Every are aligned.

@@ -13,7 +13,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// This file has what the customers of TestYearOfSubscriptions do, by the recipes of docs/concepts.md.
+// This file has what the customers of TestYearOfSubscriptions do, by the recipes of docs/customers.md.
 
 // A subscriber knows its periods of service without asking Chronos.
 type subscriber struct {
