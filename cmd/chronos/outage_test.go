@@ -92,7 +92,7 @@ func (o *outage) send(_ context.Context, x chronos.Execution) error {
 	return nil
 }
 
-// The outage in README.md goes as the page says, and each reminder is sent once.
+// The outage in the runbook goes as the page says, and each reminder is sent once.
 func TestOutageTranscript(t *testing.T) {
 	page := readTranscript(t, "## Many failed items")
 	inOutage(t, func(t *testing.T, o *outage) {

@@ -38,7 +38,7 @@ func wantText(t *testing.T, out string, texts ...string) {
 	}
 }
 
-// The lost majority in README.md goes as the page says.
+// The lost majority in the runbook goes as the page says.
 func TestLostMajority(t *testing.T) {
 	page := readTranscript(t, "## Recover from a lost quorum")
 	rig.InCluster(t, []string{"web-1", "web-2", "web-3"}, func(t *testing.T, c *rig.Cluster) {

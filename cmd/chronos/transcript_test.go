@@ -13,7 +13,7 @@ var asRecorded = strings.NewReplacer(
 	"At 02:30", "At 01:31", "30m ago", "26s ago", "30 minutes ago", "26 seconds ago", "02:00:42", "00:32:20",
 )
 
-// The incident in README.md goes as the page says. A comment in it brings the database back.
+// The incident in the runbook goes as the page says. A comment in it brings the database back.
 func TestTranscript(t *testing.T) {
 	page := readTranscript(t, "## A job has failed")
 	inIncident(t, func(t *testing.T, i *incident) {
@@ -42,15 +42,15 @@ func TestTranscript(t *testing.T) {
 	})
 }
 
-const commandPage = "README.md"
+const runbook = "../../docs/runbook.md"
 
-// transcript is a block of README.md, with the rest of the page.
+// transcript is a block of the runbook, with the rest of the page.
 type transcript struct{ before, text, after string }
 
 // readTranscript returns the first transcript below a heading.
 func readTranscript(t *testing.T, heading string) transcript {
 	t.Helper()
-	page, err := os.ReadFile(commandPage)
+	page, err := os.ReadFile(runbook)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func readTranscript(t *testing.T, heading string) transcript {
 func (p transcript) compare(t *testing.T, got string) {
 	t.Helper()
 	if *update {
-		if err := os.WriteFile(commandPage, []byte(p.before+got+p.after), 0o644); err != nil {
+		if err := os.WriteFile(runbook, []byte(p.before+got+p.after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if got != p.text {

@@ -438,7 +438,7 @@ func (k *Keeper) report(err error) {
 	case !k.Leads():
 	case errors.Is(err, ErrOtherWriter):
 		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and may not be ready", "error", err,
-			"advice", "stop one of the two schedulers; see https://github.com/chronos-go/chronos/blob/main/docs/backups.md#two-writers")
+			"advice", "stop one of the two schedulers; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#two-writers")
 	default:
 		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err,
 			"advice", "repair the backup store; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#backups-fail")
