@@ -165,10 +165,9 @@ type RestoreOptions struct {
 
 // RestoreWith is [Scheduler.Restore] with options.
 //
-// For nodes that have Backups.Restore, you can load a file into a new, empty backup store. In a small program, open a
-// scheduler with Options.InMemory, the new store, Backups.Restore and a CloseTimeout of some minutes. Call RestoreWith
-// with CarryOn, but do not call Run. Call Close, which writes the backup. If Close succeeds, start your nodes with the
-// new store.
+// The runbook has the steps to [restore from a file], also for nodes that have Backups.Restore.
+//
+// [restore from a file]: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#restore-from-a-file
 func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options RestoreOptions) error {
 	if _, err := s.beginCall(ctx); err != nil {
 		return err
@@ -247,7 +246,9 @@ func changeFromRestore(r *store.Restored) JobChange {
 // A store belongs to one scheduler or cluster at a time, as a directory does. If a scheduler finds a newer
 // backup of another scheduler, it stops writing backups, and logs an error. It is then not ready while the
 // other scheduler runs. With Restore or Cluster.Ephemeral, it is not ready until that backup is gone.
-// docs/backups.md says what can be lost, and what can run twice.
+// The manual says [what can be lost], and what can run twice.
+//
+// [what can be lost]: https://github.com/chronos-go/chronos/blob/main/docs/backups.md#after-a-lost-machine-or-cluster
 type Backups struct {
 	// Store keeps the backups, for example in a [backup.Dir]. Required. They contain webhook secrets, payloads and
 	// outputs; the module backup/agestore encrypts them.
@@ -272,15 +273,9 @@ type Backups struct {
 	// run, set CarryOn. Default nil: a new scheduler starts empty.
 	//
 	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
-	// seconds. If a start is interrupted sooner, the next start waits only for the rest. After Options.LockTimeout,
-	// New returns ErrLocked. A lock that is half an hour old is ignored, so the clocks of both schedulers must agree
-	// within 20 minutes. With a LockTimeout below 25 seconds, New goes by the age of the lock, and the clocks must
-	// agree within 3 seconds.
-	//
-	// A store with many old files lengthens the wait, because New lists the store twice, and about ten times after a
-	// crash. A LockTimeout of 25 seconds or more grows to allow for that, but a deadline of [NewContext] does not. If
-	// the first listing takes over a third of the time until that deadline, New warns and skips the second, so two
-	// schedulers that start together can both restore. After a crash, New fails unless it has time for two listings.
+	// seconds. After Options.LockTimeout, New returns ErrLocked. The clocks of both schedulers must agree within 20
+	// minutes. Before you shorten LockTimeout, or give NewContext a deadline, read
+	// https://github.com/chronos-go/chronos/blob/main/docs/backups.md#one-writer.
 	//
 	// New fails if the store keeps failing for 20 seconds, or if one listing takes ten minutes. It passes over a
 	// damaged backup with an error in the log, and fails with ErrCorrupt if all are damaged. Only a store without

@@ -81,7 +81,8 @@ type Options struct {
 	Concurrency int
 	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps. An
 	// attempt counts with twice its data, and not at all with up to 512 bytes. One job gets at most two
-	// thirds, and further attempts wait (docs/limits.md). Default 32 MiB.
+	// thirds, and further attempts wait. Default 32 MiB. For sizing, see
+	// https://github.com/chronos-go/chronos/blob/main/docs/limits.md#payloads-in-memory.
 	//
 	// One handler or webhook host gets at most three quarters, and each handler can always run one attempt. Waiting
 	// uses up neither Job.Timeout nor an attempt, but Job.StartDeadline applies. If very many jobs wait for memory,
@@ -120,8 +121,8 @@ type Options struct {
 	// each failure, so set it on all. Calls may be concurrent, and should be quick.
 	//
 	// x has its final Status and Reason, and no Payload. last.Err is never nil. A panic is logged.
-	// A crash can repeat or lose a call: see docs/handlers.md#report-failures-to-sentry. For work that must not be lost,
-	// use [TypedJob.AfterFailure].
+	// A crash can repeat or lose a call, so for work that must not be lost, use [TypedJob.AfterFailure]. See
+	// https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#report-failures-to-sentry.
 	OnFailure func(x Execution, last Attempt)
 	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
 	// state. Default: none.
@@ -277,13 +278,14 @@ type Scheduler struct {
 // No job starts before Run, because your program must register its handlers first. You may call
 // every other method at once.
 //
-// Snapshots, purges and automatic backups that are due begin in the background. If three processes in a row have ended
-// before such work was complete, New of a single process waits for it: up to 30 s for the files, and as long for a backup.
-// Each wait that does not suffice doubles the next, up to 16 minutes.
+// Snapshots, purges and automatic backups that are due begin in the background. After several [short lives] that have not
+// completed them, New of a single process waits for them.
 //
 // In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
 // least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the memory in use stays near it,
 // and it outlasts Close.
+//
+// [short lives]: https://github.com/chronos-go/chronos/blob/main/docs/limits.md#short-lives
 func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }
 
 // NewContext is like [New], but ctx can interrupt the wait for the directory or for other nodes. If ctx ends first,

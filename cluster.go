@@ -47,9 +47,8 @@ type Cluster struct {
 	// Secrets authenticate the nodes to each other, and encrypt all connections (mutual TLS 1.3). Each is 32 random
 	// bytes in base64, as "openssl rand -base64 32" prints them. Never use a password: it can be guessed offline.
 	//
-	// A node presents the first secret, and accepts all. To replace one without downtime, roll out
-	// {old, new}, then {new, old}, then {new}. Nodes with Secrets cannot talk to nodes without them, so stop the whole
-	// cluster to introduce the first secret.
+	// A node presents the first secret, and accepts all, so you can replace one without downtime:
+	// https://github.com/chronos-go/chronos/blob/main/docs/cluster.md#tls-and-secret-rotation
 	Secrets []Secret
 	// Discover returns the addresses of the nodes; see [DNS]. Set either Discover or Peers. Each address must lead to
 	// one node, not to a load balancer. Answers may be late, partial, stale or empty, but the nodes of a new cluster
@@ -82,7 +81,8 @@ type Cluster struct {
 	//
 	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new node
 	// then writes a backup, and stops with ErrStopped. Its next start restores that backup, which may lack the old
-	// process's last writes (docs/deploying.md#one-replica-without-a-volume).
+	// process's last writes. See
+	// https://github.com/chronos-go/chronos/blob/main/docs/deploying.md#one-replica-without-a-volume.
 	Ephemeral bool
 	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
 	//
@@ -399,15 +399,9 @@ func (o *Options) nameNode(ctx context.Context) (err error) {
 // one, as in "_cluster._tcp.orders-peers", it returns the addresses and ports of the name's SRV records. A
 // name that does not exist has no addresses, which is not an error.
 //
-// The name depends on the platform:
-//   - With systemd, use a name with a record for each machine.
-//   - In Compose, use the name of the service, and give each node a volume (examples/kubernetes/compose.yaml).
-//   - In Kubernetes, use a headless Service. In a Deployment, set Cluster.Ephemeral.
-//   - On ECS, use a Cloud Map name with A records, which lists at most eight tasks. Set Cluster.Ephemeral, and give
-//     Cloud Map no readiness check.
-//   - On Fly, use "<app>.internal". Give each machine a volume, and turn off its automatic stop.
+// The manual says [which name to use] with systemd, Compose, Kubernetes, ECS and Fly.
 //
-// Discovery is tested with real processes and a DNS server on one machine, but not on these platforms.
+// [which name to use]: https://github.com/chronos-go/chronos/blob/main/docs/cluster.md#service-discovery
 func DNS(name string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
 		addrs, err := resolve(ctx, net.DefaultResolver, name)
@@ -484,7 +478,7 @@ type Recovery struct {
 //
 // Make sure first that the lost nodes are gone. If they are only cut off, they go on as a second cluster that runs
 // the same jobs. Writes that no survivor has received are lost, and so due times can run again, even with AtMostOnce.
-// See docs/runbook.md#recover-from-a-lost-quorum.
+// Follow the [steps of the runbook].
 //
 // Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is
 // not that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this
@@ -493,6 +487,8 @@ type Recovery struct {
 // [Scheduler.NotableChanges] name the actor ([WithActor]).
 //
 // From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
+//
+// [steps of the runbook]: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum
 func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, error) {
 	if err := s.begin(ctx); err != nil {
 		return Recovery{}, err

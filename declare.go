@@ -49,8 +49,7 @@ func ownerOf(def *store.Definition) string {
 // keeps the job, and cancels nothing, if the job has any of these:
 //   - delayed items, grouped items, or items under Job.Parallel;
 //   - a backlog under OverlapQueue (the default for the items of [Define]), even of one item if that has a payload;
-//   - in a job of Func or Define, an unfinished execution that has its own payload or a Key, or is owed
-//     (docs/policies.md#owed-work);
+//   - in a job of Func or Define, an unfinished execution that has its own payload or a Key, or is [owed];
 //   - executions that [Sleep], or that a pause holds.
 //
 // A paused job with unfinished executions stays until you resume or delete it. A job whose groups have schedules
@@ -62,6 +61,8 @@ func ownerOf(def *store.Definition) string {
 // Declare waits for a leader until ctx ends, so that a program may start during an election.
 // After any other error, some jobs may have been declared; call it again, as the next start
 // does.
+//
+// [owed]: https://github.com/chronos-go/chronos/blob/main/docs/policies.md#owed-work
 func (s *Scheduler) Declare(ctx context.Context, owner string, jobs []Job) (Declared, error) {
 	return s.DeclareWith(ctx, owner, jobs, DeclareOptions{})
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// Test for these errors with [errors.Is]. docs/troubleshooting.md explains those whose text does not say what to do.
+// Test for these errors with [errors.Is]. [Troubleshooting] explains those whose text does not say what to do.
+//
+// [Troubleshooting]: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-call-fails
 var (
 	// ErrNotFound means that the job, version or execution does not exist. The text has the ID
 	// that was requested. Scheduler.Jobs lists the existing jobs.

@@ -395,8 +395,8 @@ func ExampleFollow() {
 	// Output: import succeeded: 412 orders
 }
 
-// A report that must exist for each day, also after an outage. docs/policies.md explains each
-// policy.
+// A report that must exist for each day, also after an outage. For each policy, see
+// https://github.com/chronos-go/chronos/blob/main/docs/policies.md.
 func ExampleJob() {
 	report := chronos.Job{
 		ID:            "report/daily",

@@ -17,7 +17,8 @@ func defineCleanUp(s *chronos.Scheduler, deleteExpired func(context.Context) err
 }
 
 // A clean-up is work in which each run makes up for all earlier ones.
-// docs/concepts.md#a-clean-up says what a failure, a crash, an outage and a pause do to it.
+// For what a failure, a crash, an outage and a pause do to it, see
+// https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-clean-up.
 func Example_cleanUp() {
 	ctx := context.Background()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir
@@ -59,7 +60,8 @@ func enqueueMail(ctx context.Context, mail *chronos.TypedJob[Mail], m Mail) (chr
 }
 
 // In a queue of mails, each item is its own work. Give your provider the mail's ID as an idempotency key.
-// docs/concepts.md#a-queue-of-mails says what a failure, a crash, an outage and a pause do to it.
+// For what a failure, a crash, an outage and a pause do to it, see
+// https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-queue-of-mails.
 func Example_mailQueue() {
 	ctx := context.Background()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir
@@ -111,7 +113,8 @@ func unsubscribe(ctx context.Context, bill *chronos.TypedJob[string], customer s
 }
 
 // With a monthly bill, each due time of each customer is its own work. chargeOnce must recognize a month that the
-// customer has paid. docs/concepts.md#a-monthly-bill says what a failure, a crash, an outage and a pause do to it.
+// customer has paid. For what a failure, a crash, an outage and a pause do to it, see
+// https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-monthly-bill.
 func Example_monthlyBill() {
 	ctx := context.Background()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir, and calls Run
@@ -155,7 +158,8 @@ func watchSite(ctx context.Context, monitor *chronos.TypedJob[string], id, url s
 }
 
 // For a monitor, only the present counts.
-// docs/concepts.md#a-monitor says what a failure, a crash, an outage and a pause do to it.
+// For what a failure, a crash, an outage and a pause do to it, see
+// https://github.com/chronos-go/chronos/blob/main/docs/concepts.md#a-monitor.
 func Example_monitor() {
 	ctx := context.Background()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir

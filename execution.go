@@ -74,8 +74,12 @@ type Execution struct {
 	CreatedAt time.Time // when it was committed
 	ReadyAt   time.Time // when its current or next attempt may start
 	EndedAt   time.Time // when its end was committed
-	Attempts  []Attempt // the first attempt and the newest nine; attempts that ended in Sleep are left out first
-	Elided    int       // how many attempts between those are left out
+
+	// Attempts has the first attempt and the newest nine; attempts that ended in Sleep are left out first. Like Error, it
+	// is empty in the Execution that a handler receives. A handler has Attempt and LastAttempt, and can read its earlier
+	// attempts with Scheduler.Execution.
+	Attempts []Attempt
+	Elided   int // how many attempts between those are left out
 
 	// RangeTo and Count describe a record that stands for several due times at which nothing ran: Count due times, from
 	// Due to RangeTo. For any other record, Count is 1. CountIsFloor reports that there may be more, because counting
@@ -318,8 +322,10 @@ func timeFrom(ns int64) time.Time {
 // Cancel asks an execution to end. A waiting execution ends at once. For a running execution, the handler's context
 // ends, and the execution is canceled when the handler returns an error. An execution that has ended stays as it is.
 //
-// If a node has prefetched the item (docs/queue.md#short-handlers), Cancel waits up to a second for that node. If the
+// If a node has [prefetched] the item, Cancel waits up to a second for that node. If the
 // node is dead, the item ends when the node's lease expires.
+//
+// [prefetched]: https://github.com/chronos-go/chronos/blob/main/docs/queue.md#short-handlers
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
 	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{})
 }

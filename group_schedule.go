@@ -52,8 +52,10 @@ type GroupSchedule[T any] struct {
 // TriggerRequest.Replace leaves it alone.
 //
 // The schedule stays until Unschedule or Erase, even after its last due time. It keeps its job from being removed,
-// unless DeleteOptions.DropTriggers is set. Some calls and options of the job, such as SkipRun and RunAtStart, do not
-// apply to it: see docs/customers.md#what-applies-to-a-customers-schedule.
+// unless DeleteOptions.DropTriggers is set. Some calls and options of the job, such as SkipRun and RunAtStart,
+// [do not apply to it].
+//
+// [do not apply to it]: https://github.com/chronos-go/chronos/blob/main/docs/customers.md#what-applies-to-a-customers-schedule
 func (s *Scheduler) Schedule(ctx context.Context, job, group string, schedule Schedule, payload []byte) (next time.Time, err error) {
 	if _, err := s.ScheduleAll(ctx, job, []GroupSchedule[[]byte]{{Group: group, Schedule: schedule, Payload: payload}}); err != nil {
 		return time.Time{}, err

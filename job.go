@@ -51,7 +51,7 @@ type Job struct {
 	// Parallel is how many attempts of the job run at once on each node, including scheduled ones. With it, items
 	// without a Group run side by side, oldest first, whatever the overlap policies are. Chronos skips none of them,
 	// and a Pause holds them. Items of one group still run in order. Default: no limit, and the overlap policy applies.
-	// See docs/queue.md#run-items-in-parallel.
+	// See https://github.com/chronos-go/chronos/blob/main/docs/queue.md#run-items-in-parallel.
 	//
 	// Scheduled executions still follow Overlap. Items that wait for Parallel hold no slot of Concurrency. The first of
 	// them shows WaitingCapacity, and the others WaitingOverlap.
@@ -131,7 +131,8 @@ type Job struct {
 	PauseGroupOnFailure bool
 	// RunOnFullDisk lets the job start while the disk is so full that no other job does. It is for jobs that report the
 	// condition or delete files. The disk reserve lasts for a few thousand small executions. With such a job, it
-	// takes 32 MiB even if the state is small. See docs/runbook.md#full-disk.
+	// takes 32 MiB even if the state is small. See
+	// https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#full-disk.
 	RunOnFullDisk bool
 	// SucceedWithin is how long the job may go without a success before it is overdue. An
 	// overdue job is reported once by EventJobOverdue, and by JobState.Overdue until it
@@ -313,8 +314,11 @@ type Retry struct {
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first failed or postponed one began; default: no limit
-	NoJitter    bool          // wait the whole delay
+	// MaxElapsed allows no attempt later than this after the first failed or postponed one began. It only cuts retries
+	// short: without MaxAttempts, a failure is not retried. To retry for a time, also set a high MaxAttempts.
+	// Default: no limit.
+	MaxElapsed time.Duration
+	NoJitter   bool // wait the whole delay
 	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were
 	// lost. An attempt is lost if its process died, froze or lost contact before it could
 	// report. Set it for a job that could kill its process. Default: no limit; at most 10,000.
@@ -322,11 +326,8 @@ type Retry struct {
 	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated. Failed attempts, and those
 	// that a stopping node requeues, do not count.
 	//
-	// Executions that were lost together twice run apart, so that the healthy ones can finish
-	// (docs/policies.md#items-that-crash-the-process). Each node runs one of them at a time, beside its other work.
-	// More than 32 run in batches, which shrink with each loss; the last attempt that MaxLost allows is never in a
-	// batch. After two losses in a row, they wait for three minutes in all. After a third, or before that last attempt,
-	// they wait up to a day for each other, but never beyond MaxElapsed.
+	// A crash also interrupts healthy executions, which then run apart, and can wait for hours under a low limit:
+	// https://github.com/chronos-go/chronos/blob/main/docs/policies.md#items-that-crash-the-process
 	MaxLost int
 }
 
@@ -335,11 +336,14 @@ type Retry struct {
 //
 // Count does not apply to triggers with a Key, nor to unsuccessful ones with their own payload or a
 // Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its trigger for 15 minutes.
-// Owed work that has failed stays for Age, too. If it never ran, it stays until it is redriven or dismissed
-// (docs/limits.md#history), except for the results that a paused job with [Follow] keeps.
+// Owed work that has failed stays for Age, too. If it never ran, it stays until it is redriven or dismissed, except for the
+// results that a paused job with [Follow] keeps. The manual has a [table of what is kept].
 //
-// If neither the job nor Options.Retention sets Age or Count, old successes go earlier when the disk needs their room:
-// first their outputs and logs, then their records (docs/limits.md#disk-space). Their keys still last for the whole Age.
+// If neither the job nor Options.Retention sets Age or Count, old successes go earlier when [the disk needs their room]:
+// first their outputs and logs, then their records. Their keys still last for the whole Age.
+//
+// [table of what is kept]: https://github.com/chronos-go/chronos/blob/main/docs/limits.md#history
+// [the disk needs their room]: https://github.com/chronos-go/chronos/blob/main/docs/limits.md#which-history-is-dropped
 type Retention struct {
 	Age   time.Duration // counted from an execution's end
 	Count int

@@ -16,7 +16,9 @@ import (
 //
 // Schedules can be combined. [Union] joins them, Except and ExceptDays exclude times, From and
 // Until limit them, and OnBusinessDays moves them. A method of a union applies to each of its
-// schedules. docs/schedules.md has the rules and the grammar of expressions.
+// schedules. The manual has the [rules and the grammar] of expressions.
+//
+// [rules and the grammar]: https://github.com/chronos-go/chronos/blob/main/docs/schedules.md
 type Schedule struct{ builder schedule.Builder }
 
 // Cron is due when a cron expression matches, in UTC unless In sets another time zone. An
@@ -253,8 +255,10 @@ func (s Schedule) UntilDay(day string) Schedule {
 // StartingAt makes Every due first at t, and then after every period. A new schedule also runs for a t that has passed
 // by up to 15 minutes, such as time.Now(). Storing the schedule again does not repeat that run.
 //
-// If it replaces a schedule that is under way, a t that has passed does not run. Under MisfireAll, it is then owed: see
-// docs/customers.md#change-a-customers-plan.
+// If it replaces a schedule that is under way, a t that has passed does not run. Under MisfireAll, it is then
+// owed, as at a [change of plan].
+//
+// [change of plan]: https://github.com/chronos-go/chronos/blob/main/docs/customers.md#change-a-customers-plan
 func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.StartingAt(t)} }
 
 // Anchor sets the time to which the due times of Every are aligned.

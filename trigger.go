@@ -61,7 +61,8 @@ type TriggerRequest struct {
 	// By default, the items of a group run one by one, in the order in which their time comes, and none is skipped.
 	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. So with a
 	// TriggerOverlap of OverlapSkip, an item without At is skipped while another item of its group is unfinished.
-	// Different groups run side by side, and take turns for slots, rates and the capacity of nodes. See docs/queue.md.
+	// Different groups run side by side, and take turns for slots, rates and the capacity of nodes. See
+	// https://github.com/chronos-go/chronos/blob/main/docs/queue.md#groups.
 	Group string
 	// Replace makes this item replace the earlier items of its Group:
 	//   - The first item that has not started keeps its ID, and gets the new payload, time, limits and note.

@@ -33,7 +33,8 @@ var (
 // errors.As to get it from the error of a call.
 type ResponseError struct {
 	Status int
-	// Code is one of the codes in docs/http.md#problems. It is empty if another server has answered, such as a proxy.
+	// Code is one of the codes in https://github.com/chronos-go/chronos/blob/main/docs/http.md#problems.
+	// It is empty if another server has answered, such as a proxy.
 	Code string
 	// Detail is the scheduler's explanation. The text of another server is left out, because it may quote credentials.
 	Detail string

@@ -17,7 +17,8 @@ import (
 // chronos.GroupSchedule. T is the type of a [TypedJob]'s payload, and []byte for the methods of [Client].
 type GroupSchedule[T any] struct {
 	Group string
-	// Schedule is in the text form of docs/schedules.md, such as "CRON_TZ=Europe/Berlin 0 9 * * MON".
+	// Schedule is a text such as "CRON_TZ=Europe/Berlin 0 9 * * MON"; see
+	// https://github.com/chronos-go/chronos/blob/main/docs/schedules.md.
 	Schedule string
 	// Payload is zero after a read if the schedule uses the job's payload, or if PayloadHidden is set.
 	Payload T

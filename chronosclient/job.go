@@ -15,8 +15,8 @@ import (
 // Job is the definition of a job. Its fields mean the same as those of chronos.Job.
 type Job struct {
 	ID string
-	// Schedule is in the text form of docs/schedules.md, such as "CRON_TZ=Europe/Berlin 0 9 * * MON". Default: the job
-	// runs only when it is triggered.
+	// Schedule is a text such as "CRON_TZ=Europe/Berlin 0 9 * * MON"; see
+	// https://github.com/chronos-go/chronos/blob/main/docs/schedules.md. Default: the job runs only when it is triggered.
 	Schedule string
 	// Handler is the name under which the scheduler's program has registered the function with Scheduler.Handle.
 	Handler string
@@ -67,9 +67,11 @@ type Retry struct {
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first failed or postponed one began; default: no limit
-	NoJitter    bool          // wait the whole delay
-	MaxLost     int           // lost attempts after which the execution ends as lost; default: no limit
+	// MaxElapsed allows no attempt later than this after the first failed or postponed one began. Without MaxAttempts, a
+	// failure is still not retried. Default: no limit.
+	MaxElapsed time.Duration
+	NoJitter   bool // wait the whole delay
+	MaxLost    int  // lost attempts after which the execution ends as lost; default: no limit
 }
 
 // Overlap is what happens when a job is due, or triggered, while one of its executions is unfinished.

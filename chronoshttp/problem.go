@@ -14,7 +14,7 @@ import (
 )
 
 // Codes of problems. They are part of the API, and so are the anchors of
-// docs/http.md that the type of a problem leads to.
+// the manual that the type of a problem leads to.
 const (
 	codeInvalid         = "invalid"
 	codeNotFound        = "not-found"

@@ -1,5 +1,5 @@
 // Package cronschedule lets other schedulers use the cron parser of Chronos. A program that stays with robfig/cron,
-// River or gocron gets correct daylight saving and the whole notation of docs/schedules.md: business days,
+// River or gocron gets correct daylight saving and the whole [notation of schedules]: business days,
 // exceptions, "every other Tuesday". The package links neither those schedulers nor the storage of Chronos.
 //
 // A [Schedule] is a cron.Schedule of robfig/cron and a river.PeriodicSchedule. [Gocron] is a
@@ -13,7 +13,10 @@
 //
 // To use a schedule that you have built in Go, parse the result of chronos.Schedule.MarshalText.
 //
-// Some texts do not mean what they mean in robfig/cron: see docs/moving.md#your-schedules.
+// [Some texts] do not mean what they mean in robfig/cron.
+//
+// [notation of schedules]: https://github.com/chronos-go/chronos/blob/main/docs/schedules.md
+// [Some texts]: https://github.com/chronos-go/chronos/blob/main/docs/moving.md#your-schedules
 package cronschedule
 
 import (

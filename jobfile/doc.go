@@ -9,7 +9,7 @@
 //
 // A file is one object with a list of jobs. The fields are those of [chronos.Job], in lower
 // case with underscores. A field that is left out has its default. Durations are texts ("5m",
-// "1h30m"). Schedules are in the text form of docs/schedules.md:
+// "1h30m"). Schedules are in their [text form]:
 //
 //	{
 //	  "jobs": [
@@ -82,4 +82,6 @@
 // [ParseCrontab] converts the lines of a crontab to jobs. Use it once, to move to Chronos, or
 // at every start together with Reconcile, if the crontab stays the source. Its comment
 // describes what happens to each part.
+//
+// [text form]: https://github.com/chronos-go/chronos/blob/main/docs/schedules.md
 package jobfile

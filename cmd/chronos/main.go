@@ -4,7 +4,9 @@
 //	go install github.com/chronos-go/chronos/cmd/chronos@main
 //	chronos --help
 //
-// docs/runbook.md#start-here has an example.
+// The [runbook] says what to type in an incident.
+//
+// [runbook]: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#start-here
 package main
 
 import (

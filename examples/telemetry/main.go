@@ -4,8 +4,11 @@
 //	go run .
 //	curl http://127.0.0.1:9464/metrics
 //
-// It is a module of its own, because the two clients have many dependencies. docs/monitoring.md
-// describes the alerts, and prometheus/README.md the metrics.
+// It is a module of its own, because the two clients have many dependencies. The manual describes the [alerts]
+// and the [metrics].
+//
+// [alerts]: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md#alert-rules
+// [metrics]: https://github.com/chronos-go/chronos/blob/main/prometheus/README.md
 package main
 
 import (

@@ -97,6 +97,22 @@ func TestDocsNamedInCode(t *testing.T) {
 	}
 }
 
+// A reader of the package reference has no clone, so a path such as docs/queue.md leads nowhere there.
+func TestReferenceLinksToTheManual(t *testing.T) {
+	t.Chdir(topFolder)
+	unpublished := regexp.MustCompile(`^(test|store|raftfsm|examples/moving)/|(^|/)internal/|_test\.go$`)
+	examples := regexp.MustCompile(`(^|/)example\w*_test\.go$`)
+	barePath := regexp.MustCompile(`(?m)^\s*(?:[^"\n]*\s)?//.*[ (](docs/[\w-]+\.md)`)
+	for name, text := range textFiles(t, ".go") {
+		if unpublished.MatchString(name) && !examples.MatchString(name) {
+			continue
+		}
+		for _, m := range barePath.FindAllStringSubmatch(text, -1) {
+			t.Errorf("%s names %s; write its address in the repository", name, m[1])
+		}
+	}
+}
+
 func TestReadmeListsEachPage(t *testing.T) {
 	t.Chdir(topFolder)
 	_, table, _ := strings.Cut(read(t, "README.md"), "\n## Pages\n")
