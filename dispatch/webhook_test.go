@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 func TestRequestHeaders(t *testing.T) {
@@ -118,12 +120,7 @@ func TestSecretsDoNotComeBack(t *testing.T) {
 }
 
 func TestNetworkErrors(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody := "http://" + ln.Addr().String()
-	ln.Close()
+	nobody := "http://" + testport.Addr(t)
 	hangup := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer hangup.Close()
 	for _, u := range []string{nobody, hangup.URL} {

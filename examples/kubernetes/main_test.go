@@ -3,20 +3,18 @@ package main
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos/chronoshttp"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // asProgram is the variable that makes the binary of the tests run main.
@@ -31,7 +29,7 @@ func TestMain(m *testing.M) {
 
 // The program is alive while it waits for the others, and ends at once when its pod is deleted.
 func TestProgram(t *testing.T) {
-	port, probes := freeAddr(t), freeAddr(t)
+	port, probes := testport.Addr(t), testport.Addr(t)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-dir", t.TempDir(), "-listen", port, "-http", probes)
 	cmd.Env = []string{"CHRONOS_PEERS=" + port, "CHRONOS_SECRETS=" + base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), asProgram + "=1", "CHRONOS_BACKUPS=" + t.TempDir()}
 	var said strings.Builder
@@ -82,24 +80,6 @@ func TestPlaceOfBackups(t *testing.T) {
 			t.Errorf("%q: %v", place, err)
 		}
 	}
-}
-
-var portsTried atomic.Int32
-
-// freeAddr returns another port at each call. It is below those that the system hands out, so that no other test gets
-// it before the program listens.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		port := 20_000 + (os.Getpid()*100+int(portsTried.Add(1)))%10_000
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err == nil {
-			_ = l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
 }
 
 // probe returns the status of an answer, 0 if there is none.

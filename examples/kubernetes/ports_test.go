@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronosclient"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // pod has the addresses of a running program.
@@ -32,8 +33,8 @@ func startPod(t *testing.T) pod {
 		t.Fatal(err)
 	}
 
-	port := freeAddr(t)
-	p := pod{web: freeAddr(t), admin: freeAddr(t), api: freeAddr(t)}
+	port := testport.Addr(t)
+	p := pod{web: testport.Addr(t), admin: testport.Addr(t), api: testport.Addr(t)}
 	cmd := exec.CommandContext(context.Background(), os.Args[0], "-dir", dir, "-listen", port, "-http", p.web, "-admin", p.admin, "-api", p.api)
 	cmd.Env = []string{
 		asProgram + "=1", "CHRONOS_PEERS=" + port, "CHRONOS_BACKUPS=" + t.TempDir(), "CHRONOS_TOKEN=operator", "CHRONOS_CLIENT_TOKEN=client",

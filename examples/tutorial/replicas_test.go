@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // A laptop runs the processes of the second part.
@@ -64,16 +65,6 @@ func (l *laptop) signUp(addr, user string) {
 	}
 }
 
-func freeAddrs(t *testing.T, n int) (addrs []string) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		defer l.Close()
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs
-}
-
 func TestMailIsSentAfterAReplicaIsKilled(t *testing.T) {
 	key := make([]byte, 32)
 	rand.Read(key)
@@ -81,7 +72,10 @@ func TestMailIsSentAfterAReplicaIsKilled(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", l.dir, "./...").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	addrs := freeAddrs(t, 7)
+	addrs := make([]string, 7)
+	for i := range addrs {
+		addrs[i] = testport.Addr(t)
+	}
 	peers, apis, web := addrs[:3], addrs[3:6], addrs[6]
 	var replicas []*exec.Cmd
 	for i := range 3 {

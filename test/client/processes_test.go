@@ -8,7 +8,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/chronos-go/chronos/chronosclient"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 var previous = flag.String("previous", "HEAD", "the commit from which the nodes are upgraded")
@@ -47,16 +47,6 @@ func buildNodes(t *testing.T) (old, current string) {
 	runIn(t, filepath.Join(tree, "chronoshttp"), "go", "build", "-trimpath", "-buildvcs=false", "-o", old, "./node")
 	runIn(t, ".", "go", "build", "-buildvcs=false", "-o", current, "./node")
 	return old, current
-}
-
-// freeAddresses returns addresses of this machine that nobody listens on.
-func freeAddresses(n int) (out []string) {
-	for range n {
-		l := must(net.Listen("tcp", "127.0.0.1:0"))
-		defer l.Close()
-		out = append(out, l.Addr().String())
-	}
-	return out
 }
 
 // process is a worker that runs.
@@ -110,7 +100,10 @@ func TestProcesses(t *testing.T) {
 	t.Setenv("CHRONOS_TEST_SECRET", string(rig.NewSecret()))
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	dir, addresses := t.TempDir(), freeAddresses(6)
+	dir, addresses := t.TempDir(), make([]string, 6)
+	for i := range addresses {
+		addresses[i] = testport.Addr(t)
+	}
 	apis, peers := addresses[:3], addresses[3:]
 	w := newWeb(t, 10_000)
 	var nodes [3]*process

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math"
-	"net"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/authority"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 var (
@@ -90,12 +90,7 @@ func (c *cluster) journal() string { return filepath.Join(c.dir, "journal") }
 func freePeers(t *testing.T, names []string) (peers []chronos.Peer) {
 	t.Helper()
 	for _, name := range names {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		peers = append(peers, chronos.Peer{Node: name, Addr: l.Addr().String()})
+		peers = append(peers, chronos.Peer{Node: name, Addr: testport.Addr(t)})
 	}
 	return peers
 }

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
@@ -60,16 +61,13 @@ type process struct {
 
 // launch starts a process, without a cluster if it is alone.
 func (f *fleet) launch(name string, alone bool) *process {
-	l, err := new(net.ListenConfig).Listen(f.t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	p := &process{port: l.Addr().(*net.TCPAddr).AddrPort().Port(), ready: make(chan struct{}), reports: make(chan *report, 1), ended: make(chan struct{})}
+	addr := testport.Addr(f.t)
+	p := &process{port: netip.MustParseAddrPort(addr).Port(), ready: make(chan struct{}), reports: make(chan *report, 1), ended: make(chan struct{})}
 	p.node = node{Dir: filepath.Join(f.dir, name), Name: name, NameServer: f.dns.conn.LocalAddr().String(), Secrets: f.secrets, Heartbeat: *heartbeat}
 	p.Idle, p.Release, p.KillAt, f.killAt = f.idle, f.release, f.killAt, 0
 	p.Cabled = f.cabled
-	if _ = l.Close(); !alone {
-		p.Listen = l.Addr().String()
+	if !alone {
+		p.Listen = addr
 		f.dns.list(p.port, true)
 	}
 	text, _ := json.Marshal(p.node)

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -24,6 +22,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
@@ -146,9 +145,7 @@ func newCluster(t *testing.T, names ...string) *cluster {
 		if len(names) == 1 {
 			break
 		}
-		l := listenOnLowPort(t)
-		defer l.Close() // not before all nodes have a port
-		c.peers = append(c.peers, name+"="+l.Addr().String())
+		c.peers = append(c.peers, name+"="+testport.Addr(t))
 	}
 	t.Cleanup(func() {
 		for _, p := range c.nodes {
@@ -160,20 +157,6 @@ func newCluster(t *testing.T, names ...string) *cluster {
 		}
 	})
 	return c
-}
-
-// listenOnLowPort takes a port below those that the system hands out, so that no other program is
-// given it while its node is down.
-func listenOnLowPort(t *testing.T) (l net.Listener) {
-	t.Helper()
-	var err error
-	for range 100 {
-		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", 20_000+rand.N(10_000))); err == nil {
-			return l
-		}
-	}
-	t.Fatal(err)
-	return nil
 }
 
 func (c *cluster) start(node, binary string) {

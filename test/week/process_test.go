@@ -3,9 +3,6 @@
 package week
 
 import (
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -64,21 +61,6 @@ func (w *week) stop(name string, p *process) {
 	default:
 		w.Errorf("%s has stopped with %v", name, p.ProcessState)
 	}
-}
-
-// newAddress returns a free address. Its port is below those that the system hands out, so that no other program is
-// given it while its process is down.
-func (w *week) newAddress() string {
-	w.Helper()
-	for range 100 {
-		address := fmt.Sprint("127.0.0.1:", 10_000+rand.N(10_000))
-		if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil && !w.addresses[address] {
-			w.addresses[address] = true
-			return address
-		}
-	}
-	w.Fatal("no port is free")
-	return ""
 }
 
 var prober = &http.Client{Timeout: 5 * time.Second}

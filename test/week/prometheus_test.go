@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // pager keeps the alerts that Prometheus has fired.
@@ -38,7 +40,7 @@ func (w *week) startPrometheus() {
 	}
 	w.write("alerts.yml", []byte(compress(string(rules), *minute)))
 	config := w.write("prometheus.yml", fmt.Appendf(nil, prometheusConfig, minute.Milliseconds(), strings.Join(targets, ", ")))
-	address := w.newAddress()
+	address := testport.Addr(w)
 	w.launch("prometheus", nil, "prometheus", "--config.file", config, "--web.listen-address", address, "--storage.tsdb.path", filepath.Join(w.dir, "prometheus"))
 	w.prometheus = "http://" + address
 	w.repeat(*minute/2, func() {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testdb"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
@@ -48,10 +49,9 @@ func TestWeek(t *testing.T) {
 type week struct {
 	*testing.T
 	programs
-	dir       string
-	began     time.Time
-	chance    *rand.Rand
-	addresses map[string]bool // that are given away
+	dir    string
+	began  time.Time
+	chance *rand.Rand
 
 	backupEvery time.Duration
 
@@ -73,7 +73,7 @@ type week struct {
 func newWeek(t *testing.T, programs programs) *week {
 	w := &week{
 		T: t, programs: programs, dir: t.TempDir(), began: time.Now(), chance: testseed.Rand(t), backupEvery: 5 * *minute,
-		addresses: map[string]bool{}, nines: map[string]time.Time{}, public: public{erasedAt: map[string]time.Time{}},
+		nines: map[string]time.Time{}, public: public{erasedAt: map[string]time.Time{}},
 	}
 	if *keep != "" {
 		var err error
@@ -82,9 +82,9 @@ func newWeek(t *testing.T, programs programs) *week {
 	}
 	w.Cleanup(w.showLogs)
 	w.must(os.Mkdir(w.backups(), 0o700))
-	w.web = &machine{name: "web", http: w.newAddress(), release: w.first}
+	w.web = &machine{name: "web", http: testport.Addr(w), release: w.first}
 	for _, name := range []string{"worker-a", "worker-b", "worker-c"} {
-		w.workers = append(w.workers, &machine{name: name, http: w.newAddress(), cluster: w.newAddress(), release: w.first})
+		w.workers = append(w.workers, &machine{name: name, http: testport.Addr(w), cluster: testport.Addr(w), release: w.first})
 	}
 	w.mail = newMailServer(w.newChance())
 	w.mailURL, w.api = w.serve(w.mail), w.serve(http.HandlerFunc(w.balance))+"/chronos"

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // Start runs nginx until the test ends, and returns its address. config is the content of the block "http", in which
@@ -17,7 +19,7 @@ import (
 func Start(t *testing.T, config string) string {
 	t.Helper()
 	program := find(t)
-	addr := freeAddr(t)
+	addr := testport.Addr(t)
 	dir := t.TempDir()
 	log := filepath.Join(dir, "error.log")
 	file := filepath.Join(dir, "nginx.conf")
@@ -64,14 +66,4 @@ func find(t *testing.T) string {
 	}
 	t.Skip("nginx is not installed")
 	return ""
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

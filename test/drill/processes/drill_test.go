@@ -6,19 +6,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // drill is the platform on which the processes run.
@@ -97,27 +96,13 @@ func (d *drill) set(file string, on bool) {
 	}
 }
 
-// usedAddrs keeps drills that run at the same time apart.
-var usedAddrs sync.Map
-
-func (d *drill) freeAddr() string {
-	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		d.must(err)
-		d.must(l.Close())
-		if _, used := usedAddrs.LoadOrStore(l.Addr().String(), true); !used {
-			return l.Addr().String()
-		}
-	}
-}
-
 // start starts the processes of a release, with new names, addresses and disks. The processes that have the same
 // DNS name discover each other. Without replicas, there is one process and no cluster.
 func (d *drill) start(release, replicas int, dnsName string) (started []*process) {
 	for i := range max(replicas, 1) {
 		started = append(started, d.launch(nodeConfig{
 			Shared: d.dir, Name: fmt.Sprintf("n%d%c", release, 'a'+i), S3: d.s3,
-			Replicas: replicas, Addr: d.freeAddr(), Secret: d.secret, Addresses: d.path(dnsName),
+			Replicas: replicas, Addr: testport.Addr(d.t), Secret: d.secret, Addresses: d.path(dnsName),
 		}))
 	}
 	return started

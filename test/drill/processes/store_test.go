@@ -10,6 +10,7 @@ import (
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/backup/s3store"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // openStore returns the store of a drill. The credentials are fixed, so that the client never looks for others.
@@ -24,7 +25,7 @@ func openStore(shared, endpoint string) (backup.Store, error) {
 func (d *drill) startStore() {
 	d.must(os.MkdirAll(filepath.Join(d.path("storage"), "backups"), 0o700))
 	if program := os.Getenv("CHRONOS_RCLONE"); program != "" {
-		addr := d.freeAddr()
+		addr := testport.Addr(d.t)
 		server := exec.Command(program, "serve", "s3", "--config", "", "--addr", addr, "--auth-key", "test,test-secret", "-q", d.path("storage"))
 		d.must(server.Start())
 		d.t.Cleanup(func() { _, _ = server.Process.Kill(), server.Wait() })
