@@ -215,7 +215,7 @@ screenshots: # of the dashboard, for the docs; look at them
 
 ## Releases: see CONTRIBUTING.md
 
-.PHONY: pin pin-check install-check apidiff release-check licences host
+.PHONY: pin pin-check install-check apidiff release-check licences host host-cost
 
 pin: # the modules require the newest commit of each other, or PIN; commit the result
 	./.ci/pin $(PIN)
@@ -232,14 +232,17 @@ API_BASE ?= baa7df4
 apidiff: $(BIN)/apidiff # what has changed since the last tag
 	APIDIFF=$(BIN)/apidiff ./.ci/apidiff $(API_BASE)
 
-release-check: # a release in a copy of the repository, installed as a user does
+release-check: # a release in a copy of the repository, installed as its README says
 	./.ci/release-check
 
 licences: # of everything that the modules are built from
 	./.ci/licences
 
-host: # a program outside the repository: does it build, also beside older libraries and after go get -u, and what does it weigh
+host: # a program outside the repository: does it build, also beside older libraries and after go get -u
 	./.ci/host
+
+host-cost: # what Chronos adds to a small web service: binary, memory, go.sum, and modules under MPL-2.0
+	./.ci/host-cost
 
 ## Generated code is checked in. It needs protoc (protobuf-compiler); the plugins
 ## are pinned in .ci/tools/go.mod. Records are written and read in the state machine's one

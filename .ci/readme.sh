@@ -1,15 +1,18 @@
 # shellcheck shell=bash
 # The program in README.md, as a module outside of the repository.
 
-# readme_module ROOT writes that module into the current folder. It uses the checkout in ROOT.
-readme_module() {
-	# The first Go block of the README that is a program.
+# readme_program ROOT writes the first Go block of the README that is a program into main.go.
+readme_program() {
 	awk '/^```go$/ {block = ""; inside = 1; next}
 		/^```$/ && inside {inside = 0; if (block ~ /^package main/) {printf "%s", block; exit}}
 		inside {block = block $0 "\n"}' "$1/README.md" > main.go
 	test -s main.go || { echo "README.md has no program"; exit 1; }
 	test -z "$(gofmt -l main.go)" || { echo "the program in README.md needs gofmt"; exit 1; }
+}
 
+# readme_module ROOT writes a module with that program into the current folder. It uses the checkout in ROOT.
+readme_module() {
+	readme_program "$1"
 	cat > go.mod <<-MOD
 		module example.com/host
 

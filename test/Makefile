@@ -294,6 +294,7 @@ quiet: # what a nearly idle service writes and computes, beside River on SQLite;
 FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
 
 figures: everyday everyday-slow quiet memory backup-cost
+	../.ci/host-cost
 	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
 	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
 	$(FIGURES) -count 3 -case '^workflows$$'
