@@ -61,7 +61,8 @@ var (
 
 func TestRecipes(t *testing.T) {
 	t.Chdir(topFolder)
-	rows := recipe.FindAllStringSubmatch(read(t, "docs/schedules.md"), -1)
+	examples, _, _ := strings.Cut(read(t, "docs/schedules.md"), "\n## Choose the first run\n")
+	rows := recipe.FindAllStringSubmatch(examples, -1)
 	if len(rows) != len(firstDue) {
 		t.Errorf("the page has %d recipes, and firstDue has %d", len(rows), len(firstDue))
 	}

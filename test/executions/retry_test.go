@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/chronostest"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -31,6 +33,7 @@ func TestRetryBackoff(t *testing.T) {
 			"00:01:00 00:01:07 00:01:14", "00:01:00 failed #3"},
 		{"max elapsed", chronos.Retry{MaxAttempts: 100, Initial: 10 * time.Second, MaxElapsed: 90 * time.Second, NoJitter: true}, rig.Fail,
 			"00:01:00 00:01:10 00:01:30 00:02:10", "00:01:00 failed #4"},
+		{"max elapsed alone", chronos.Retry{MaxElapsed: time.Hour}, rig.Fail, "00:01:00", "00:01:00 failed"},
 		{"a first delay above the default cap", chronos.Retry{MaxAttempts: 2, Initial: 2 * time.Hour, NoJitter: true}, rig.Fail,
 			"00:01:00 02:01:00", "00:01:00 failed #2"},
 		{"permanent", chronos.Retry{MaxAttempts: 5, NoJitter: true},
@@ -284,6 +287,30 @@ func TestRetryBeforeTheDeadlineIsOver(t *testing.T) {
 		time.Sleep(time.Hour)
 		if x := r.MustExecution(second.ID); x.Status != chronos.StatusSucceeded || x.Attempt != 2 {
 			t.Errorf("an hour later: %+v", x)
+		}
+	})
+}
+
+func TestHandlerReadsItsEarlierAttemptsFromTheScheduler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var given, read chronos.Execution
+		k := chronostest.New(t, chronostest.Options{Define: func(s *chronos.Scheduler) {
+			job := chronos.Job{ID: "mail", RunAtStart: true, Retry: chronos.Retry{MaxAttempts: 2}}
+			chronos.Define(s, job, func(ctx context.Context, x chronos.Execution, _ struct{}) (err error) {
+				if !x.LastAttempt {
+					return rig.ErrBoom
+				}
+				given = x
+				read, err = s.Execution(ctx, x.ID)
+				return err
+			})
+		}})
+		k.Advance(time.Minute)
+		if given.Attempt != 2 || len(given.Attempts) != 0 || given.Error != "" {
+			t.Errorf("the handler got attempt %d with %v and %q", given.Attempt, given.Attempts, given.Error)
+		}
+		if len(read.Attempts) == 0 || read.Attempts[0].Error != rig.ErrBoom.Error() {
+			t.Errorf("the handler read %v", read.Attempts)
 		}
 	})
 }
