@@ -86,6 +86,15 @@ func List(dir, folder string) (own, others []string, err error) {
 	return own, others, err
 }
 
+// GenerationPrefix begins the name of each copy of the state in StateDir.
+const GenerationPrefix = "gen-"
+
+// Generations lists the copies of the state in a node's directory. Normally there is one.
+func Generations(dir string) ([]string, error) {
+	names, _, err := List(dir, StateDir)
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, GenerationPrefix) }), err
+}
+
 // Locate returns the directory that has a node's files, or will have them. That is dir, unless the program has changed
 // from a directory to its subdirectory "chronos", and the files are still in the former.
 func Locate(dir string) string {
@@ -95,8 +104,8 @@ func Locate(dir string) string {
 	own, _, err := List(dir, ".")
 	isUnused := len(own) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 	parent := filepath.Dir(filepath.Clean(dir))
-	state, _, _ := List(parent, StateDir)
-	hasState := slices.ContainsFunc(state, func(name string) bool { return strings.HasPrefix(name, "gen-") })
+	generations, _ := Generations(parent)
+	hasState := len(generations) > 0
 	hasLog := exists(filepath.Join(parent, logName)) && exists(filepath.Join(parent, lockName)) // other users of Raft have that name, too
 	if isUnused && (hasState || hasLog) {
 		return parent

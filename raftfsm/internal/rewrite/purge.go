@@ -7,7 +7,7 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
-// purgeReadersWait is how long a follower that loads an old snapshot may hold up a purge.
+// purgeReadersWait is how long a follower that loads an old snapshot, or a backup of the old state, may hold up a purge.
 const purgeReadersWait = 10 * time.Minute
 
 // Purge writes the state, the snapshots and the log anew, so that they have no data that was removed before the
@@ -34,7 +34,10 @@ func (w *Rewriter) Purge(ctx context.Context) error {
 	if err := w.dir.RemoveOldSnapshots(patience); err != nil {
 		return err
 	}
-	return w.dir.RewriteLog(ctx, applied)
+	if err := w.dir.RewriteLog(ctx, applied); err != nil {
+		return err
+	}
+	return w.dir.AwaitOldStateGone(patience)
 }
 
 // makeWayForCopy gives up the snapshots if a copy of the state fits on the disk only without them.

@@ -63,6 +63,23 @@ func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 	}
 }
 
+// AwaitOldStateGone waits until the files of a replaced state are removed, or until ctx ends. The store removes them in
+// the background, once their last reader, such as a backup, has left.
+func (d *Directory) AwaitOldStateGone(ctx context.Context) error {
+	for {
+		generations, err := disk.Generations(d.Path())
+		if err != nil || len(generations) <= 1 {
+			return err
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("the replaced state is still being read, or cannot be removed: %s has %s",
+				filepath.Join(d.Path(), disk.StateDir), strings.Join(generations, " and "))
+		}
+	}
+}
+
 // BeginsAt returns when a leader wrote the oldest entry of the log, if the directory has exactly one snapshot, which
 // ends just before that entry. Otherwise it returns the zero time. For a node that has just joined with an empty
 // directory, the files have no data that was erased before this time.

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +20,7 @@ import (
 // Name is the name of the state directory, within the directory of the program.
 const Name = disk.StateDir
 
-const genPrefix = "gen-"
+const genPrefix = disk.GenerationPrefix
 
 // Layout knows the paths in a state directory.
 type Layout struct{ Path string }
@@ -125,8 +124,7 @@ func genNumber(name string) (uint64, bool) {
 // Generations lists the generations that exist: directories with one copy of the state each.
 // Normally there is one.
 func (l Layout) Generations() ([]string, error) {
-	names, _, err := disk.List(filepath.Dir(l.Path), Name)
-	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, genPrefix) }), err
+	return disk.Generations(filepath.Dir(l.Path))
 }
 
 // NewGeneration creates the directory for another copy of the state, with a higher number than all others.
