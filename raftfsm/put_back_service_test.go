@@ -65,7 +65,7 @@ func obey(ctx context.Context, n *Node, order string) error {
 		case "snapshot":
 			return n.rewriter.Renew(ctx)
 		case "purge":
-			return errors.Join(n.rewriter.Purge(ctx), n.dir.NotePurged(time.Now()))
+			return errors.Join(n.rewriter.Purge(ctx), n.dir.AwaitOldStateGone(ctx), n.dir.NotePurged(time.Now()))
 		case "keep only the state":
 			return n.rewriter.TakeStep(ctx, space.DropLog)
 		}

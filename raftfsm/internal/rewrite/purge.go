@@ -7,11 +7,11 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
-// purgeReadersWait is how long a follower that loads an old snapshot, or a backup of the old state, may hold up a purge.
+// purgeReadersWait is how long a follower that loads an old snapshot may hold up a purge.
 const purgeReadersWait = 10 * time.Minute
 
 // Purge writes the state, the snapshots and the log anew, so that they have no data that was removed before the
-// call.
+// call. The replaced state goes in the background: see storage.Directory.AwaitOldStateGone.
 func (w *Rewriter) Purge(ctx context.Context) error {
 	applied := w.dir.State.Index()
 	// Commit one more entry, so that the new log has an entry that the leader knows this node to have. Otherwise a
@@ -34,10 +34,7 @@ func (w *Rewriter) Purge(ctx context.Context) error {
 	if err := w.dir.RemoveOldSnapshots(patience); err != nil {
 		return err
 	}
-	if err := w.dir.RewriteLog(ctx, applied); err != nil {
-		return err
-	}
-	return w.dir.AwaitOldStateGone(patience)
+	return w.dir.RewriteLog(ctx, applied)
 }
 
 // makeWayForCopy gives up the snapshots if a copy of the state fits on the disk only without them.

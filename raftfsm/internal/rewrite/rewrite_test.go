@@ -111,31 +111,11 @@ func TestPurgeLeavesNothingThatWasRemoved(t *testing.T) {
 			t.Fatalf("before the purge, it is only in %v", parts)
 		}
 		must(t, f.Purge(t.Context()))
+		synctest.Wait()
 		if parts := f.partsWith(t, secret); parts != nil {
 			t.Errorf("it is still in %v", parts)
 		}
 		f.want(t, 53, 53, 53)
-	})
-}
-
-// A reader, such as a slow backup, keeps the files of the replaced state.
-func TestPurgeWaitsForTheReadersOfTheOldState(t *testing.T) {
-	withRewriter(t, func(t *testing.T, f *fixture) {
-		secret := random(40)
-		f.put(t, secret)
-		reader := f.dir.State.Snapshot()
-		defer reader.Release()
-		f.put(t, nil)
-		if err := f.Purge(t.Context()); err == nil || f.partsWith(t, secret) == nil {
-			t.Errorf("the purge has ended with %v, and the secret is in %v", err, f.partsWith(t, secret))
-		}
-
-		released := time.AfterFunc(time.Minute, reader.Release)
-		defer released.Stop()
-		must(t, f.Purge(t.Context()))
-		if parts := f.partsWith(t, secret); parts != nil {
-			t.Errorf("it is still in %v", parts)
-		}
 	})
 }
 

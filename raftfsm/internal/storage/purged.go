@@ -66,16 +66,15 @@ func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 // AwaitOldStateGone waits until the files of a replaced state are removed, or until ctx ends. The store removes them in
 // the background, once their last reader, such as a backup, has left.
 func (d *Directory) AwaitOldStateGone(ctx context.Context) error {
-	for {
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Minute) {
 		generations, err := disk.Generations(d.Path())
 		if err != nil || len(generations) <= 1 {
 			return err
 		}
 		select {
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(pause):
 		case <-ctx.Done():
-			return fmt.Errorf("the replaced state is still being read, or cannot be removed: %s has %s",
-				filepath.Join(d.Path(), disk.StateDir), strings.Join(generations, " and "))
+			return ctx.Err()
 		}
 	}
 }
