@@ -23,7 +23,7 @@ var clusterCuts = flag.Int("cluster-cuts", 0, "times that the network is cut in 
 // wire has the nodes' connections go through wires.
 func (c *cluster) wire() {
 	c.t.Helper()
-	w, via, err := newProxyNetwork(c.peers)
+	w, via, err := newProxyNetwork(c.t, c.peers)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestWires(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	w, via, err := newProxyNetwork([]chronos.Peer{{Node: "a", Addr: "127.0.0.1:1"}, {Node: "b", Addr: l.Addr().String()}})
+	w, via, err := newProxyNetwork(t, []chronos.Peer{{Node: "a", Addr: "127.0.0.1:1"}, {Node: "b", Addr: l.Addr().String()}})
 	if err != nil {
 		t.Fatal(err)
 	}

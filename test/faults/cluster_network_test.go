@@ -6,8 +6,10 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testport"
 )
 
 // proxyNetwork carries the connections between the nodes of a cluster, each direction by
@@ -31,7 +33,7 @@ type direction struct{ from, to string }
 
 // newProxyNetwork starts a TCP proxy for each ordered pair of nodes, so that a test can cut each direction
 // separately. proxyAddrs holds the address that one node must dial to reach the other.
-func newProxyNetwork(peers []chronos.Peer) (w *proxyNetwork, proxyAddrs map[direction]string, err error) {
+func newProxyNetwork(t *testing.T, peers []chronos.Peer) (w *proxyNetwork, proxyAddrs map[direction]string, err error) {
 	w = &proxyNetwork{
 		cuts: map[direction]bool{}, inFlight: map[direction]int{}, conns: map[net.Conn]direction{},
 		listeners: map[direction]net.Listener{}, targets: map[string]string{},
@@ -46,7 +48,7 @@ func newProxyNetwork(peers []chronos.Peer) (w *proxyNetwork, proxyAddrs map[dire
 				continue
 			}
 			dir := direction{from.Node, to.Node}
-			if err := w.open(dir, "127.0.0.1:0"); err != nil {
+			if err := w.open(dir, testport.Addr(t)); err != nil { // refuse closes the port for a time
 				return nil, nil, errors.Join(err, w.close())
 			}
 			proxyAddrs[dir] = w.listeners[dir].Addr().String()

@@ -184,7 +184,7 @@ func (c *child) newTeam(size int, args map[string]string) (*team, error) {
 // program is given it while the node is down. The first port depends on the process ID, which makes a
 // clash between parallel measurements less likely.
 func peersOnLowPorts(ctx context.Context, size int) (peers []chronos.Peer, err error) {
-	first := 20_000 + os.Getpid()*size%10_000
+	first := 30_000 + os.Getpid()*size%2_000 // above those that tests reserve
 	for port := first; port < first+100; port++ {
 		var l net.Listener
 		if l, err = new(net.ListenConfig).Listen(ctx, "tcp", fmt.Sprint("127.0.0.1:", port)); err != nil {
