@@ -17,4 +17,4 @@ body:
     id: others
     attributes:
       label: How do others do it?
-      description: "cron(8), systemd timers, Temporal, River, Quartz and so on. README.md says what Chronos does not want to be."
+      description: "cron(8), systemd timers, Temporal, River, Quartz and so on. README.md says whom Chronos suits."
