@@ -272,9 +272,8 @@ type Backups struct {
 	// happens once, on one node, and New returns on no node before it is complete. To have queued work
 	// run, set CarryOn. Default nil: a new scheduler starts empty.
 	//
-	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
-	// seconds. After Options.LockTimeout, New returns ErrLocked. The clocks of both schedulers must agree within 20
-	// minutes. Before you shorten LockTimeout, or give NewContext a deadline, read
+	// Before that, New waits until the scheduler that writes to the store has closed or is gone. After
+	// Options.LockTimeout, New returns ErrLocked. Before you shorten LockTimeout, or give NewContext a deadline, read
 	// https://github.com/chronos-go/chronos/blob/main/docs/backups.md#one-writer.
 	//
 	// New fails if the store keeps failing for 20 seconds, or if one listing takes ten minutes. It passes over a
