@@ -46,7 +46,7 @@ var groupScheduleRoutes = []route{
 // groupScheduleJSON is the schedule of a group as it is shown.
 type groupScheduleJSON struct {
 	Group         string         `json:"group" doc:"its name"`
-	Schedule      string         `json:"schedule" doc:"in the text form of docs/schedules.md"`
+	Schedule      string         `json:"schedule" doc:"in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md"`
 	InWords       string         `json:"schedule_in_words" doc:"when it is due, in plain English"`
 	NextDue       time.Time      `json:"next_due,omitzero" doc:"absent during a pause, after the end of the schedule, and while @after waits for the end of a run"`
 	Paused        bool           `json:"paused" doc:"the group or its job is paused"`
@@ -124,7 +124,7 @@ func listSchedules(c *call) error {
 // scheduleGroupJSON is the schedule that a group is to have.
 type scheduleGroupJSON struct {
 	Group         string          `json:"group" doc:"its name; not empty, at most 256 bytes"`
-	Schedule      string          `json:"schedule" doc:"in the text form of docs/schedules.md"`
+	Schedule      string          `json:"schedule" doc:"in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md"`
 	Payload       *string         `json:"payload,omitempty" doc:"if it is text; default: the job's, also for a schedule that has had its own"`
 	PayloadJSON   json.RawMessage `json:"payload_json,omitempty" doc:"the same as any JSON value: what a function of chronos.Define decodes"`
 	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"the same if it is no text"`

@@ -27,7 +27,7 @@ type putJSON struct {
 
 // definitionJSON is what a job is. Fields that are not there have their default.
 type definitionJSON struct {
-	Schedule       string            `json:"schedule,omitempty" doc:"when to run, in the text form of docs/schedules.md, such as CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; default: only when triggered"`
+	Schedule       string            `json:"schedule,omitempty" doc:"when to run, in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md, such as CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; default: only when triggered"`
 	Handler        string            `json:"handler,omitempty" doc:"the name of the function to call; set either handler or webhook"`
 	Webhook        *webhookJSON      `json:"webhook,omitempty" doc:"the request to send instead of calling a function"`
 	Payload        *string           `json:"payload,omitempty" doc:"what the handler or the webhook receives, as text"`

@@ -12,7 +12,7 @@ import (
 
 // scheduleJSON is the body of a preview.
 type scheduleJSON struct {
-	Schedule string `json:"schedule" doc:"in the text form of docs/schedules.md"`
+	Schedule string `json:"schedule" doc:"in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md"`
 }
 
 // schedulePreviewJSON is what a schedule means.

@@ -114,13 +114,13 @@ func (s situation) adviceForMissing() string {
 		if i := slices.IndexFunc(s.peers, func(p peerOutlook) bool { return p.Running }); i >= 0 {
 			return text + fmt.Sprintf(`keep node %q running, and run "chronos recover" against its API`, s.peers[i].node)
 		}
-		return text + "recover it with peers.json (docs/runbook.md#if-no-survivor-is-running)"
+		return text + "recover it with peers.json (https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#if-no-survivor-is-running)"
 	}
 	switch {
 	case slices.ContainsFunc(s.peers, func(p peerOutlook) bool { return p.err != nil }):
 		return "start the nodes that were not reached, and check that their ports are open"
 	case slices.ContainsFunc(s.peers, func(p peerOutlook) bool { return !p.answered }):
-		return `run "chronos status" against a member; if it has no leader, see docs/runbook.md#recover-from-a-lost-quorum`
+		return `run "chronos status" against a member; if it has no leader, see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum`
 	}
 	return ""
 }

@@ -87,7 +87,7 @@ func (n *Node) watchRemoval() {
 		if leaderless >= leasesUntilLost*lease && !n.othersHaveLeader() {
 			majorityLost.Error(n.log, "chronos: no majority; nothing runs until more voters are back, or you recover the cluster",
 				"voters", n.HasVoteByMember(), "advice", `start the missing voters; if they are gone for good, keep this node running, and run "chronos recover"`,
-				"see", "docs/runbook.md#recover-from-a-lost-quorum")
+				"see", "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#recover-from-a-lost-quorum")
 		}
 	}
 }

@@ -44,7 +44,8 @@ func (c *command) importCommand() *cobra.Command {
 		Long: `Make jobs of the lines of a crontab. Without --yes or --output, it only shows
 them. FILE can be -, for standard input.
 
-Your program needs a handler that runs the commands; docs/moving.md has one.
+Your program needs a handler that runs the commands. For one, see
+https://github.com/chronos-go/chronos/blob/main/docs/moving.md.
 Jobs that exist already stay as they are. Unlike in cron, a command that a
 crash or a shutdown has interrupted runs again. To prevent that, use --output,
 and give each job "delivery": "at_most_once".`,

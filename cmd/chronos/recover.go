@@ -72,7 +72,7 @@ func explainRecoverError(err error, confirmed bool) error {
 	switch {
 	case isAnswer && refused.Status == http.StatusNotFound:
 		return errors.New("this node runs a release of Chronos that cannot recover while it runs; " +
-			"ask a survivor with a newer one, or recover with peers.json (docs/runbook.md#if-no-survivor-is-running)")
+			"ask a survivor with a newer one, or recover with peers.json (https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#if-no-survivor-is-running)")
 	case !isAnswer && confirmed:
 		return fmt.Errorf("%w; the recovery may have begun, so repeat this command", err)
 	case !isAnswer:

@@ -275,7 +275,7 @@ func (w *Wait) errLocked(rival lockFile) error {
 	}
 	return fmt.Errorf("%w by another scheduler, and this one has waited for %v (Options.LockTimeout); its lock is %s. Stop that one, and start "+
 		"this one again; after a crash, the lock ends within half a minute. If your platform stops the old instance only when the new one "+
-		"is ready, make them a Cluster with Ephemeral (docs/deploying.md#one-replica-without-a-volume). "+
+		"is ready, make them a Cluster with Ephemeral (https://github.com/chronos-go/chronos/blob/main/docs/deploying.md#one-replica-without-a-volume). "+
 		"For a copy, set Backups.ReadOnly",
 		ErrLocked, max(w.limit, 0), rival.name)
 }

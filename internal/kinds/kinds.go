@@ -35,7 +35,7 @@ func Read(r *store.Reader) (Table, error) {
 	slices.SortFunc(table, func(a, b *store.Kind) int { return strings.Compare(a.Name, b.Name) })
 	switch {
 	case r.Applied().GetLevel() < raftfsm.Level6:
-		err = notCounted("that begins with feature level 6 (docs/upgrading.md#feature-levels)")
+		err = notCounted("that begins with feature level 6 (https://github.com/chronos-go/chronos/blob/main/docs/upgrading.md#feature-levels)")
 	case !rec.GetComplete():
 		err = notCounted("the jobs from before an upgrade or a restore are still being counted")
 	}

@@ -97,7 +97,7 @@ func TestDocsNamedInCode(t *testing.T) {
 	}
 }
 
-// A reader of the package reference has no clone, so a path such as docs/queue.md leads nowhere there.
+// A user has no clone, so a path such as docs/queue.md leads nowhere in the package reference.
 func TestReferenceLinksToTheManual(t *testing.T) {
 	t.Chdir(topFolder)
 	unpublished := regexp.MustCompile(`^(test|store|raftfsm|examples/moving)/|(^|/)internal/|_test\.go$`)

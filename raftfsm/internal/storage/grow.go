@@ -91,7 +91,7 @@ func (r *recovery) checkAlone() error {
 	if r.isOnlyVoter() || r.cfg.AcceptLostWrites {
 		return nil
 	}
-	return fmt.Errorf("%w: %q is a member of a cluster of %d nodes; set Options.Cluster, or see docs/cluster.md#back-to-one-process",
+	return fmt.Errorf("%w: %q is a member of a cluster of %d nodes; set Options.Cluster, or see https://github.com/chronos-go/chronos/blob/main/docs/cluster.md#back-to-one-process",
 		ErrNeedsCluster, r.cfg.Dir, len(r.conf.Servers))
 }
 
