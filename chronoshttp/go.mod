@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20270104054858-78a4958c3711
+require github.com/chronos-go/chronos v0.0.0-20270104055859-60e068327b0e
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
