@@ -85,7 +85,7 @@ type retryJSON struct {
 	Initial     duration `json:"initial,omitzero" doc:"default 1s"`
 	Multiplier  float64  `json:"multiplier,omitempty" doc:"default 2"`
 	Max         duration `json:"max,omitzero" doc:"default 1h"`
-	MaxElapsed  duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first failed or postponed one began"`
+	MaxElapsed  duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first failed or postponed one began; without max_attempts, a failure is still not retried"`
 	NoJitter    bool     `json:"no_jitter,omitempty" doc:"take the whole delay, not a random share of it"`
 	MaxLost     int      `json:"max_lost,omitempty" doc:"lost attempts after which the execution ends as lost; default: no limit"`
 }
