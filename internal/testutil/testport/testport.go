@@ -3,12 +3,12 @@
 package testport
 
 import (
-	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"syscall"
 	"testing"
 )
 
@@ -21,11 +21,11 @@ func Addr(t testing.TB) string {
 	var err error
 	for range 100 {
 		port := uint16(firstPort + rand.N(portCount)) //nolint:gosec // it fits, and is no secret
-		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port).String()
+		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
 		var reservation io.Closer
-		if reservation, err = reserve(t.Context(), addr); err == nil {
+		if reservation, err = reserve(addr); err == nil {
 			t.Cleanup(func() { _ = reservation.Close() })
-			return addr
+			return addr.String()
 		}
 	}
 	t.Fatalf("no port is free: %v", err)
@@ -34,18 +34,26 @@ func Addr(t testing.TB) string {
 
 // reserve holds the UDP port with the same number. That keeps other tests off, leaves the TCP port to the program, and ends
 // with the process, however that ends.
-func reserve(ctx context.Context, addr string) (io.Closer, error) {
-	var config net.ListenConfig
-	reservation, err := config.ListenPacket(ctx, "udp", addr)
+func reserve(addr netip.AddrPort) (io.Closer, error) {
+	reservation, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(addr))
 	if err != nil {
 		return nil, err
 	}
-	trial, err := config.Listen(ctx, "tcp", addr)
-	if err == nil {
-		err = trial.Close()
-	}
-	if err != nil {
+	if err := tryTCP(addr); err != nil {
 		return nil, errors.Join(err, reservation.Close())
 	}
 	return reservation, nil
+}
+
+// tryTCP fails if the TCP port is in use. No process may start meanwhile: it would have a copy of the socket for a moment,
+// and occupy the port. Package net cannot be called under that lock, because it takes the lock itself on some systems.
+func tryTCP(addr netip.AddrPort) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return err
+	}
+	err = syscall.Bind(socket, &syscall.SockaddrInet4{Addr: addr.Addr().As4(), Port: int(addr.Port())})
+	return errors.Join(err, syscall.Close(socket))
 }
