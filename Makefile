@@ -68,8 +68,9 @@ lint-ci: $(LINTER)
 	$(LINTER) run --disable govet $(WORK_PACKAGES) # vet-ci has run that
 	GOWORK=off $(MAKE) lint MODULES=.ci/tools
 
+# Some packages mostly wait, so one more runs than there are processors. The longest of them starts first.
 test-ci:
-	$(GO) test $(TESTED_IN_CI)
+	$(GO) test -p $$(($$(nproc) + 1)) ./chronoshttp/browsertest $(TESTED_IN_CI)
 	GOWORK=off $(MAKE) test MODULES=.ci/tools
 
 test-ci-build: # compiles for test-ci, and runs nothing
