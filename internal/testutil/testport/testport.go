@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"os"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -48,6 +50,7 @@ func reserve(addr netip.AddrPort) (io.Closer, error) {
 // tryTCP fails if the TCP port is in use. No process may start meanwhile: it would have a copy of the socket for a moment,
 // and occupy the port. Package net cannot be called under that lock, because it takes the lock itself on some systems.
 func tryTCP(addr netip.AddrPort) error {
+	probeProcesses()
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -57,3 +60,10 @@ func tryTCP(addr netip.AddrPort) error {
 	err = syscall.Bind(socket, &syscall.SockaddrInet4{Addr: addr.Addr().As4(), Port: int(addr.Port())})
 	return errors.Join(err, syscall.Close(socket))
 }
+
+// probeProcesses ends the one fork that ignores the lock: on Linux, package os makes it at its first use of a process.
+var probeProcesses = sync.OnceFunc(func() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release()
+	}
+})

@@ -41,7 +41,10 @@ func TestAddressIsFreeWhileProcessesStart(t *testing.T) {
 	for range 2 {
 		starters.Go(func() {
 			for t.Context().Err() == nil {
-				_ = exec.CommandContext(t.Context(), os.Args[0], "-test.list=^$").Run()
+				if err := exec.Command(os.Args[0], "-test.list=^$").Run(); err != nil {
+					t.Error(err)
+					return
+				}
 			}
 		})
 	}
