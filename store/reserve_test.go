@@ -56,8 +56,8 @@ func TestLargeStateOpensOnTheReserve(t *testing.T) {
 		}
 		room.Store(1 << 30)
 		time.Sleep(5 * time.Second)
-		if levels := s.live().db.Levels(); hasCompactions(levels) {
-			t.Errorf("nothing compacts: %+v", levels)
+		if levels := s.live().db.Levels(); hasCompactions(levels) != Narrow { // on 32 bits, Badger must never compact
+			t.Errorf("a compaction is due: %t, want %t: %+v", !Narrow, Narrow, levels)
 		}
 	})
 }
