@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -37,6 +38,10 @@ func mustOpen(t testing.TB, cfg Config) *Node {
 		t.Fatalf("open: %v", err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
+	// On a busy machine, the duties of the start would find the test's first jobs, and take a snapshot that it does not expect.
+	if cfg.Cluster == nil && !storage.HasJobs(n.Store()) {
+		<-n.startDutiesEnded
+	}
 	return n
 }
 

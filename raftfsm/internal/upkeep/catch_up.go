@@ -19,17 +19,19 @@ const verifiedLasts = time.Hour
 const littleToReplay = 128 << 10
 
 // CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
-// processes of a single node have all ended too soon for that, it waits; see Notebook.Await.
-func (k *Keeper) CatchUp(ctx, starting context.Context) {
+// processes of a single node have all ended too soon for that, it waits; see Notebook.Await. It returns a channel that is
+// closed when the duties have ended.
+func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
+	done := make(chan struct{})
 	if k.isInMemory() {
-		return
+		close(done)
+		return done
 	}
 	var rest time.Duration
 	if !k.isVerified() {
 		rest = verifiedLasts
 	}
 	mustWait := k.notes.Begin(lives.Files, rest)
-	done := make(chan struct{})
 	k.tasks.Go(func() {
 		defer close(done)
 		if err := k.doDueDuties(ctx); err != nil { // the regular checks try again, and report it
@@ -42,6 +44,7 @@ func (k *Keeper) CatchUp(ctx, starting context.Context) {
 	if mustWait && !k.cfg.InCluster { // a member may lead already, and would hold up all others
 		k.notes.Await(starting, lives.Files, done, k.cfg.Log)
 	}
+	return done
 }
 
 func (k *Keeper) isVerified() bool {
