@@ -425,7 +425,7 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 				defer cancel()
 				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
 				poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
-				if err = errors.Join(err, poisonErr); err != nil {
+				if err = errors.Join(err, poisonErr, c.Nodes["c"].Sync(ctx)); err != nil {
 					t.Fatal(err)
 				}
 				for _, x := range items {
