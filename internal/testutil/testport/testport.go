@@ -61,7 +61,7 @@ func tryTCP(addr netip.AddrPort) error {
 	return errors.Join(err, syscall.Close(socket))
 }
 
-// probeProcesses ends the one fork that ignores the lock: on Linux, package os makes it at its first use of a process.
+// On Linux, package os forks once without that lock, when it first uses a process. probeProcesses makes that happen early.
 var probeProcesses = sync.OnceFunc(func() {
 	if self, err := os.FindProcess(os.Getpid()); err == nil {
 		_ = self.Release()
