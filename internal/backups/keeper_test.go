@@ -26,12 +26,30 @@ type site struct {
 	*Keeper
 	t     *testing.T
 	state *store.Store
+	log   sharedLog
 
 	mu    sync.Mutex
 	files map[string][]byte
-	log   bytes.Buffer
 	is    circumstances
 	calls struct{ claims, puts, opens int }
+}
+
+// A sharedLog takes the lines of several nodes, each of which has its own logger.
+type sharedLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *sharedLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *sharedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
 type circumstances struct {
