@@ -275,7 +275,12 @@ func (c *crowd) finish() *checker {
 
 // verify checks the pages and the due index of a node that is down. The ledger does not show an entry too many.
 func (c *crowd) verify(m *member) {
-	s, err := store.Open(store.Options{Dir: m.cfg.Dir})
+	// The store maps its files. On a disk that this process serves, a page fault would wait for the process itself.
+	dir := c.t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(m.cfg.Dir)); err != nil {
+		c.t.Fatal(err)
+	}
+	s, err := store.Open(store.Options{Dir: dir})
 	if err != nil {
 		c.t.Fatal(err)
 	}

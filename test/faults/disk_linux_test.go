@@ -16,6 +16,9 @@ import (
 // the flushed content with any part of the rest. Below a loop device and ext4
 // it loses what a real disk may lose, and nothing else: the file system has
 // to have asked for a flush, and the library for an fsync.
+//
+// The process that serves it must not map its files: a page fault holds up the
+// garbage collector and the growth of the heap, and with them the answer.
 type disk struct {
 	path string
 	fd   int
