@@ -14,6 +14,7 @@ type Files struct {
 	Copies  int64 // snapshots, states and logs that are being written or removed
 
 	Memtable int64 // what is written of the one memtable log for which the room leaves space
+	LogAhead int64 // the part of Log that is only foreseen, and so is free for a step that replaces the log
 
 	Unmerged bool // the state has many tables, and only RewriteState merges them
 	Emptied  bool // EmptyNewest or DropLog has left no usable snapshot
@@ -77,7 +78,7 @@ func (f Files) hasLongLog() bool {
 
 // LogFillsDisk reports whether it is time for DropLog, unless another step helps.
 func (f Files) LogFillsDisk() bool {
-	return f.hasLongLog() && f.Spare < f.Room()/16 && f.Spare+f.Loan > 0
+	return f.hasLongLog() && f.Spare < f.Room()/16 && f.Spare+f.Loan+f.LogAhead > 0
 }
 
 // hasGarbage reports whether RewriteState is worth a copy of the state.
@@ -88,7 +89,7 @@ func (f Files) hasGarbage() bool {
 // Next returns the next step that frees space on a tight disk.
 func (f Files) Next() Step {
 	available := f.Spare + f.Copies + f.Loan
-	fits := available >= f.copySize()
+	fits := available+f.LogAhead >= f.copySize()
 	// A new state also takes a memtable, for which the loan must be left if a snapshot can make way instead.
 	stateFits := available-min(f.Loan, f.Newest) >= f.copySize()
 	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then

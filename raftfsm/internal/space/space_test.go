@@ -112,3 +112,21 @@ func TestStepsWithoutGarbage(t *testing.T) {
 		}
 	}
 }
+
+// Another program leaves less than the log's next growth, which a new log does not need.
+func TestForeseenGrowthHoldsUpNoNewLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		free int64
+		want Step
+	}{
+		"a copy fits":      {70 * mib, ShortenLog},
+		"no copy fits":     {10 * mib, DropLog},
+		"the disk is full": {0, Rest},
+	} {
+		const ahead = 200 * mib
+		f := Files{Spare: c.free - ahead, Live: 50 * mib, State: 50 * mib, Log: 300*mib + ahead, LogAhead: ahead, Emptied: true}
+		if got := f.Next(); got != c.want {
+			t.Errorf("%s: step %d, want %d", name, got, c.want)
+		}
+	}
+}

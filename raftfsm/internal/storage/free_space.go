@@ -34,9 +34,9 @@ func (d *Directory) Measure() space.Files {
 	f.Spare = min(f.Spare, d.Guard.Spare()) - pending
 	f.Buffers += pending
 	if runtime.GOOS == "windows" {
-		ahead := d.Log.bytesAhead()
-		f.Spare -= ahead
-		f.Log += ahead
+		f.LogAhead = d.Log.bytesAhead()
+		f.Spare -= f.LogAhead
+		f.Log += f.LogAhead
 	}
 	footprint := d.State.Footprint()
 	f.Memtable = footprint.Memtable
