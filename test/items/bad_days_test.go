@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -49,10 +51,31 @@ func (w *world) killByItem() {
 		return
 	}
 	w.note("%v kills %s", x, x.node)
-	w.m.stop(x.node, true, time.Now())
+	killedAt := time.Now()
+	waiting := w.m.where(func(x *item) bool { return x.suspect && x.state == ready })
+	w.m.stop(x.node, true, killedAt)
 	w.cluster.Kill(x.node)
 	w.cluster.Open(x.node)
 	w.run(x.node)
+	w.learnOfLosses(x.node, killedAt, waiting)
+}
+
+// learnOfLosses tells the model which of the waiting suspects a dead node has got, because it does not know their times.
+// Nobody can tell that such an attempt has not begun, so it counts as lost.
+func (w *world) learnOfLosses(node string, killedAt time.Time, suspects []*item) {
+	synctest.Wait()
+	s := w.cluster.Nodes[node]
+	w.must(s.Sync(w.Context()))
+	for _, x := range suspects {
+		stored, err := s.Execution(w.Context(), x.id)
+		w.must(err)
+		last := stored.Attempts[len(stored.Attempts)-1]
+		if last.Status == chronos.StatusLost && last.Ended.After(killedAt) {
+			w.note("    %v was given to the dead node", x)
+			w.m.starts[x.lane] = append(slices.Clip(w.m.starts[x.lane]), last.Started)
+			w.m.interrupt(x, true, last.Ended)
+		}
+	}
 }
 
 func (w *world) erase() {

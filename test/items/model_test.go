@@ -418,20 +418,25 @@ func (m *model) redrive(x *item, now time.Time) {
 func (m *model) stop(node string, crash bool, now time.Time) {
 	delete(m.nodes, node)
 	for _, x := range m.where(func(x *item) bool { return x.state == running && x.node == node }) {
-		x.cutShort = true
-		if crash {
-			x.losses++
-			x.lostInRow++
-			x.runsApart = x.lostInRow > suspectAfter || x.losses+1 == m.jobs[x.job].maxLost
-			x.suspect = x.runsApart || x.losses >= suspectAfter // any repeated loss delays it
-		} else if !x.deadline.IsZero() {
-			x.deadline = x.deadline.Add(now.Sub(x.began))
-		}
-		if crash && x.losses == m.jobs[x.job].maxLost {
-			m.giveUp(x, chronos.StatusLost, chronos.ReasonMaxLost)
-		} else {
-			m.again(x, now)
-		}
+		m.interrupt(x, crash, now)
+	}
+}
+
+// interrupt ends an attempt whose node has stopped or crashed.
+func (m *model) interrupt(x *item, crash bool, now time.Time) {
+	x.cutShort = true
+	if crash {
+		x.losses++
+		x.lostInRow++
+		x.runsApart = x.lostInRow > suspectAfter || x.losses+1 == m.jobs[x.job].maxLost
+		x.suspect = x.runsApart || x.losses >= suspectAfter // any repeated loss delays it
+	} else if !x.deadline.IsZero() {
+		x.deadline = x.deadline.Add(now.Sub(x.began))
+	}
+	if crash && x.losses == m.jobs[x.job].maxLost {
+		m.giveUp(x, chronos.StatusLost, chronos.ReasonMaxLost)
+	} else {
+		m.again(x, now)
 	}
 }
 
