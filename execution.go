@@ -129,7 +129,7 @@ type Attempt struct {
 	Node         string
 	FencingToken uint64
 	Version      uint64
-	Started      time.Time
+	Started      time.Time // if the node could not report it, as after a crash, when the execution became ready
 	Ended        time.Time
 	Status       Status
 	Reason       Reason
