@@ -14,8 +14,8 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// spikePages take more than a third of a small room.
-const spikePages = 75
+// spikePages take more than a third of spikeRoom. Their log still fits beside them on Windows, which allocates 8 MiB for it.
+const spikePages, spikeRoom = 96, 16 << 20
 
 func roomBesideANeighbor(t *testing.T) *atomic.Int64 {
 	room := new(atomic.Int64)
@@ -55,7 +55,7 @@ func TestHistoryGivesWayOnlyToAShortageThatLasts(t *testing.T) {
 				r.Must(err)
 				r.Start()
 				time.Sleep(10 * time.Second)
-				room.Store(smallRoom)
+				room.Store(spikeRoom)
 				during(r)
 				time.Sleep(70 * time.Second)
 				wantSpikeSatOut(r.T, r.Scheduler, items[0])
@@ -84,7 +84,7 @@ func TestSpikesOfTwoNightsAreNoLastingShortage(t *testing.T) {
 		r.Must(err)
 		r.Start()
 		time.Sleep(10 * time.Second)
-		room.Store(smallRoom)
+		room.Store(spikeRoom)
 		for range 2 {
 			r.StopFor(24 * time.Hour)
 			time.Sleep(3 * time.Second)
@@ -104,7 +104,7 @@ func TestClusterSitsOutASpike(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Second)
-		room.Store(smallRoom)
+		room.Store(spikeRoom)
 		time.Sleep(70 * time.Second)
 		for _, s := range c.Nodes {
 			wantSpikeSatOut(t, s, items[0])
