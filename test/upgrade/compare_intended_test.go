@@ -38,6 +38,7 @@ var intended = []intention{
 	{level7, "errors.As finds a stored error with unexported fields, so a paid order keeps to its path", storedErrorKeepsType},
 	{level7, "a run with a stored step keeps its payload while it sleeps or is under way", startedRunKeepsPayload},
 	{level7, "a new schedule with StartingAt(now) runs at once", startingNowRuns},
+	{level7, "an Until that has passed ends a schedule, instead of being refused", passedUntilIsTaken},
 	{level7, "Redrive by ID runs skipped due times", redriveRunsSkipped},
 	{level7, "Redrive by ID repeats a failed run after Unschedule", redriveOutlastsSchedule},
 	{level7, "PauseAfterFailures counts customers, so that one cannot pause all", customersFailOnce},

@@ -3,7 +3,11 @@
 package upgrade
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
@@ -15,6 +19,23 @@ func billBeyondEnd(c story.Case) *story.Run {
 		}
 	}
 	return nil
+}
+
+func passedUntilIsTaken(c story.Case) {
+	for _, e := range c.Events(story.Schedule) {
+		i := slices.IndexFunc(c.Was.Answers, func(a story.Answer) bool { return a.Action == story.Schedule && a.At == e.At })
+		if e.Until == 0 || c.Was.Answers[i].Error != story.Invalid {
+			continue
+		}
+		c.Was.Answers[i].Error = ""
+		maps.DeleteFunc(c.Was.Runs, func(_ story.RunID, run *story.Run) bool { return run.Due() > story.LastBill })
+		if !hasReturned(c) {
+			state := c.Was.States[e.Group]
+			state.Schedule = chronos.Every(e.Every).Until(rig.Epoch.Add(e.Until)).String()
+			state.NextDue = 0
+			c.Was.States[e.Group] = state
+		}
+	}
 }
 
 func untilEndsRetry(c story.Case) {
@@ -38,12 +59,14 @@ func untilEndsOwedWorkOfJob(c story.Case) {
 }
 
 func returnRevivesNothing(c story.Case) {
-	hasReturned := len(c.Events(story.Schedule)) == 3
-	if run := billBeyondEnd(c); run != nil && len(c.Events(story.Pause)) > 0 && hasReturned {
+	if run := billBeyondEnd(c); run != nil && len(c.Events(story.Pause)) > 0 && hasReturned(c) {
 		keepCalls(run, 0, chronos.StatusSkipped, chronos.ReasonPaused)
 		repairNothing(c)
 	}
 }
+
+// hasReturned reports whether a customer signs up again after the end.
+func hasReturned(c story.Case) bool { return len(c.Events(story.Schedule)) == 3 }
 
 // keepCalls ends a run after its first calls.
 func keepCalls(run *story.Run, calls int, status chronos.Status, reason chronos.Reason) {

@@ -101,6 +101,7 @@ const (
 	BadAddress  Class = "bad address"
 	NotFound    Class = "not found"
 	Conflict    Class = "conflict"
+	Invalid     Class = "invalid"
 )
 
 var classes = []struct {
@@ -110,7 +111,7 @@ var classes = []struct {
 	{Interrupted, context.Canceled}, {"timeout", context.DeadlineExceeded},
 	{Declined, errDeclined}, {Broken, errBroken}, {Unpaid, errUnpaid}, {BadAddress, errBadAddress}, {"postponed", errPostponed},
 	{Sleeping, chronos.ErrSleeping}, {NotFound, chronos.ErrNotFound}, {Conflict, chronos.ErrConflict},
-	{"invalid", chronos.ErrInvalid}, {"never due", chronos.ErrNeverDue}, {"rejected", chronos.ErrRejected},
+	{Invalid, chronos.ErrInvalid}, {"never due", chronos.ErrNeverDue}, {"rejected", chronos.ErrRejected},
 	{"fenced", chronos.ErrFenced}, {"closed", chronos.ErrClosed}, {"uncertain", chronos.ErrUncertain},
 	{"no leader", chronos.ErrNoLeader}, {"disk full", chronos.ErrDiskFull}, {"stopping", chronos.ErrStopping},
 }
