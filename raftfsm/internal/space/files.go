@@ -89,7 +89,7 @@ func (f Files) hasGarbage() bool {
 // Next returns the next step that frees space on a tight disk.
 func (f Files) Next() Step {
 	available := f.Spare + f.Copies + f.Loan
-	fits := available+f.LogAhead >= f.copySize()
+	fits := available >= f.copySize()
 	// A new state also takes a memtable, for which the loan must be left if a snapshot can make way instead.
 	stateFits := available-min(f.Loan, f.Newest) >= f.copySize()
 	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then
@@ -112,6 +112,8 @@ func (f Files) Next() Step {
 		return EmptyNewest
 	case !f.Emptied && available < f.Room()/64 && available+f.Newest > max(f.Room()/16, negligible): // or all writes would stop
 		return EmptyNewest
+	case available+f.LogAhead >= f.copySize() && f.hasLongLog(): // this comes late, because the log may grow during the copy
+		return ShortenLog
 	case f.LogFillsDisk():
 		return DropLog
 	}

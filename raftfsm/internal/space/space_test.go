@@ -116,15 +116,16 @@ func TestStepsWithoutGarbage(t *testing.T) {
 // Another program leaves less than the log's next growth, which a new log does not need.
 func TestForeseenGrowthHoldsUpNoNewLog(t *testing.T) {
 	for name, c := range map[string]struct {
-		free int64
-		want Step
+		free, newest int64
+		want         Step
 	}{
-		"a copy fits":      {70 * mib, ShortenLog},
-		"no copy fits":     {10 * mib, DropLog},
-		"the disk is full": {0, Rest},
+		"a copy fits":                   {70 * mib, 0, ShortenLog},
+		"no copy fits":                  {10 * mib, 0, DropLog},
+		"the disk is full":              {0, 0, Rest},
+		"a snapshot makes way for both": {230 * mib, 50 * mib, EmptyNewest},
 	} {
 		const ahead = 200 * mib
-		f := Files{Spare: c.free - ahead, Live: 50 * mib, State: 50 * mib, Log: 300*mib + ahead, LogAhead: ahead, Emptied: true}
+		f := Files{Spare: c.free - ahead, Live: 50 * mib, State: 50 * mib, Log: 300*mib + ahead, LogAhead: ahead, Newest: c.newest, Emptied: c.newest == 0}
 		if got := f.Next(); got != c.want {
 			t.Errorf("%s: step %d, want %d", name, got, c.want)
 		}
