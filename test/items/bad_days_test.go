@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,7 +71,8 @@ func (w *world) learnOfLosses(node string, killedAt time.Time, suspects []*item)
 		last := stored.Attempts[len(stored.Attempts)-1]
 		if last.Status == chronos.StatusLost && last.Ended.After(killedAt) {
 			w.note("    %v was given to the dead node", x)
-			w.m.starts[x.lane] = append(slices.Clip(w.m.starts[x.lane]), last.Started)
+			before := stored.Attempts[len(stored.Attempts)-2]
+			w.same("it is a new attempt on that node", last.Node == node && last.FencingToken > before.FencingToken, true)
 			w.m.interrupt(x, true, last.Ended)
 		}
 	}
