@@ -129,7 +129,7 @@ type Attempt struct {
 	Node         string
 	FencingToken uint64
 	Version      uint64
-	Started      time.Time // if the node could not report it, as after a crash, when the execution became ready
+	Started      time.Time // when the call began, or when the execution became ready if its node could not report
 	Ended        time.Time
 	Status       Status
 	Reason       Reason

@@ -14,7 +14,7 @@ type Files struct {
 	Copies  int64 // snapshots, states and logs that are being written or removed
 
 	Memtable int64 // what is written of the one memtable log for which the room leaves space
-	LogAhead int64 // the part of Log that is only foreseen, and so is free for a step that replaces the log
+	LogAhead int64 // on Windows, the next growth of the log; Log and Spare count it as taken, but it is still free
 
 	Unmerged bool // the state has many tables, and only RewriteState merges them
 	Emptied  bool // EmptyNewest or DropLog has left no usable snapshot
