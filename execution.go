@@ -129,7 +129,7 @@ type Attempt struct {
 	Node         string
 	FencingToken uint64
 	Version      uint64
-	Started      time.Time // when the call began, or when the execution became ready if its node could not report
+	Started      time.Time // when the call began; for a lost or terminated one, when it was ready to begin
 	Ended        time.Time
 	Status       Status
 	Reason       Reason
@@ -293,14 +293,25 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		out.Waiting = WaitingCapacity
 		out.Attempt-- // the record counts it in advance
 	}
-	for _, a := range x.History {
+	for i, a := range x.History {
 		out.Attempts = append(out.Attempts, Attempt{
 			Number: int(a.Number), Node: a.Node, FencingToken: a.Token, Version: a.Version,
-			Started: timeFrom(a.Started), Ended: timeFrom(a.Ended), Status: statusNames[a.Status],
+			Started: timeFrom(startOf(a, x.History[:i])), Ended: timeFrom(a.Ended), Status: statusNames[a.Status],
 			Reason: reasonNames[a.Reason], Error: a.Error, HTTPStatus: int(a.HttpStatus), Stuck: a.Stuck, Stack: a.Stack,
 		})
 	}
 	return out
+}
+
+// startOf returns when an attempt began. Without a report from its node, the record has the time at which the execution
+// became ready, and an attempt that is repeated at once shares that with the one before.
+func startOf(a *store.Attempt, earlier []*store.Attempt) int64 {
+	isReported := a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED
+	if isReported || len(earlier) == 0 {
+		return a.Started
+	}
+	previousEnd := min(earlier[len(earlier)-1].Ended, a.Ended) // the two ends may come from different clocks
+	return max(a.Started, previousEnd)
 }
 
 // statusAt returns the status of an execution at a time.

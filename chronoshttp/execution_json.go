@@ -76,7 +76,7 @@ type attemptJSON struct {
 	Node         string         `json:"node" doc:"where it ran"`
 	FencingToken uint64         `json:"fencing_token" doc:"grows with every attempt of the job"`
 	Version      uint64         `json:"version" doc:"of the definition"`
-	Started      time.Time      `json:"started,omitzero" doc:"when the handler was called; if the node could not report that, when the execution became ready"`
+	Started      time.Time      `json:"started,omitzero" doc:"when the handler was called; for a lost or terminated attempt, when it was ready to begin"`
 	Ended        time.Time      `json:"ended,omitzero" doc:"when it was over"`
 	Status       chronos.Status `json:"status" doc:"how it ended, or that it runs"`
 	Reason       chronos.Reason `json:"reason,omitempty" doc:"why it ended so"`

@@ -1,6 +1,8 @@
 package executions
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -132,5 +134,31 @@ func TestDeliveryWaitingSurvivesACrash(t *testing.T) {
 			}
 		}
 		after.Stop()
+	})
+}
+
+// A killed process cannot report when its attempt began. The history is in order all the same.
+func TestLostAttemptsDoNotOverlap(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("00:01:00")), Retry: chronos.Retry{Initial: 20 * time.Second}})
+		for _, killedAt := range []string{"00:01:05", "00:01:15", "00:01:55"} {
+			r.MustHandle(rig.Busy(time.Minute))
+			r.Start()
+			r.AdvanceTo(killedAt)
+			r = r.Crash()
+		}
+		var got []string
+		for _, a := range r.Ledger("job")[0].Attempts {
+			got = append(got, fmt.Sprintf("%s %s to %s", a.Status, a.Started.Format(time.TimeOnly), a.Ended.Format(time.TimeOnly)))
+		}
+		want := []string{
+			"lost 00:01:00 to 00:01:05",
+			"lost 00:01:05 to 00:01:15", // the first loss is repeated at once
+			"lost 00:01:35 to 00:01:55", // the second after Retry.Initial
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the attempts are %q, want %q", got, want)
+		}
 	})
 }
