@@ -304,14 +304,17 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 }
 
 // startOf returns when an attempt began. Without a report from its node, the record has the time at which the execution
-// became ready, and an attempt that is repeated at once shares that with the one before.
+// was ready. An attempt that is repeated at once shares that with the one before, and one that is assigned ahead may
+// end before it.
 func startOf(a *store.Attempt, earlier []*store.Attempt) int64 {
-	isReported := a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED
-	if isReported || len(earlier) == 0 {
+	if a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED {
 		return a.Started
 	}
-	previousEnd := min(earlier[len(earlier)-1].Ended, a.Ended) // the two ends may come from different clocks
-	return max(a.Started, previousEnd)
+	start := a.Started
+	if len(earlier) > 0 {
+		start = max(start, earlier[len(earlier)-1].Ended)
+	}
+	return min(start, a.Ended)
 }
 
 // statusAt returns the status of an execution at a time.

@@ -32,18 +32,20 @@ func TestEachWayToWaitIsShown(t *testing.T) {
 
 func TestStartOfAnAttempt(t *testing.T) {
 	const lost, failed = store.Status_STATUS_LOST, store.Status_STATUS_FAILED
-	earlier := []*store.Attempt{{Started: 10, Ended: 20}, {Started: 20, Ended: 30}}
+	two := []*store.Attempt{{Started: 10, Ended: 20}, {Started: 20, Ended: 30}}
 	for name, c := range map[string]struct {
+		earlier []*store.Attempt
 		attempt *store.Attempt
 		want    int64
 	}{
-		"lost, and ready before the last one ended": {&store.Attempt{Status: lost, Started: 10, Ended: 40}, 30},
-		"lost, and ready later":                     {&store.Attempt{Status: lost, Started: 35, Ended: 40}, 35},
-		"lost, by a clock that is behind":           {&store.Attempt{Status: lost, Started: 10, Ended: 25}, 25},
-		"terminated":                                {&store.Attempt{Status: store.Status_STATUS_TERMINATED, Started: 10, Ended: 40}, 30},
-		"reported by a clock that is behind":        {&store.Attempt{Status: failed, Started: 25, Ended: 40}, 25},
+		"lost, and ready before the last one ended": {two, &store.Attempt{Status: lost, Started: 10, Ended: 40}, 30},
+		"lost, and ready later":                     {two, &store.Attempt{Status: lost, Started: 35, Ended: 40}, 35},
+		"lost, by a clock that is behind":           {two, &store.Attempt{Status: lost, Started: 10, Ended: 25}, 25},
+		"lost before its due time":                  {nil, &store.Attempt{Status: lost, Started: 10, Ended: 8}, 8},
+		"terminated":                                {two, &store.Attempt{Status: store.Status_STATUS_TERMINATED, Started: 10, Ended: 40}, 30},
+		"reported by a clock that is behind":        {two, &store.Attempt{Status: failed, Started: 25, Ended: 40}, 25},
 	} {
-		if got := startOf(c.attempt, earlier); got != c.want {
+		if got := startOf(c.attempt, c.earlier); got != c.want {
 			t.Errorf("%s: it started at %d, want %d", name, got, c.want)
 		}
 	}
