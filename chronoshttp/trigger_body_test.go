@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -51,6 +52,18 @@ func TestLimitsOfBodies(t *testing.T) {
 	}
 }
 
+// A countingReader lets a test see how much a handler has read, while the handler may go on.
+type countingReader struct {
+	from io.Reader
+	read atomic.Int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.read.Add(int64(n))
+	return n, err
+}
+
 func TestLargeBodiesTakeTurns(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "a"})
@@ -77,12 +90,13 @@ func TestLargeBodiesTakeTurns(t *testing.T) {
 			return sender
 		}
 		slow := takeTurns()
-		http1, http2 := strings.NewReader(large), strings.NewReader(large)
+		http1 := &countingReader{from: strings.NewReader(large)}
+		http2 := &countingReader{from: strings.NewReader(large)}
 		send(http1, len(large), 1)
 		send(http2, len(large), 2)
 		send(strings.NewReader(large), -1, 1)
 		send(strings.NewReader(content), len(content), 1)
-		equal(t, "unread bytes", [2]int{http1.Len(), http2.Len()}, [2]int{len(large), 0})
+		equal(t, "bytes read", [2]int64{http1.read.Load(), http2.read.Load()}, [2]int64{0, int64(len(large))})
 		equal(t, "items while others have the turns", stored(), 1)
 		r.pass(uploadPatience)
 		equal(t, "items beside slow senders", stored(), 4)
