@@ -303,9 +303,9 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	return out
 }
 
-// startOf returns when an attempt began. Without a report from its node, the record has the time at which the execution
-// was ready. An attempt that is repeated at once shares that with the one before, and one that is assigned ahead may
-// end before it.
+// startOf returns when an attempt began. No node has reported that for a lost or terminated attempt, so its record has the
+// execution's ready time instead. startOf keeps this time between the end of the previous attempt and the attempt's own
+// end: the ready time is earlier if the attempt was repeated at once, and later if it was lost before it was due.
 func startOf(a *store.Attempt, earlier []*store.Attempt) int64 {
 	if a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED {
 		return a.Started
