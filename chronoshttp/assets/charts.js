@@ -110,7 +110,8 @@ function mark(e, x, mid, by, from) {
   }
   if (e.status === 'running') { // its attempt is in the list when it has ended
     const ready = x(Math.max(Date.parse(e.ready_at || e.due), Date.parse(e.due)));
-    const x1 = Math.max(ready, end ?? ready); const x2 = Math.max(x(now()), x1 + 4);
+    const x1 = Math.max(ready, end ?? ready); // an attempt that is repeated at once keeps the ready_at of the one before
+    const x2 = Math.max(x(now()), x1 + 4);
     if (end !== null && x1 > end) nodes.push(s('line', { class: 'wait', x1: end, x2: x1, y1: mid, y2: mid }));
     nodes.push(s('rect', { class: 'bar running', x: x1, y: mid - 8, width: x2 - x1, height: 16, rx: 3 }));
     if (by === 'job' && x2 - x1 > e.node.length * 7 + 10) nodes.push(s('text', { class: 'in', x: x1 + 6, y: mid + 4 }, e.node));

@@ -159,7 +159,7 @@ func TestRunningBarBeginsAfterTheLostOne(t *testing.T) {
 	b := newBrowser(t)
 	b.open(newSingle(t, chronos.Options{}, nil).base, "timeline")
 	const lost = `attempts: [{ number: 1, node: 'a', status: 'lost', started: ago(40), ended: ago(20) }]`
-	for fields, want := range map[string]string{
+	for fields, want := range map[string]string{ // the chart begins at pixel 190, an hour ago, and has ten for each minute
 		"ready_at: ago(40), attempts: []": "running from 390",
 		"ready_at: ago(40), " + lost:      "lost from 390, running from 590",
 		"ready_at: ago(10), " + lost:      "lost from 390, running from 690",
@@ -168,7 +168,7 @@ func TestRunningBarBeginsAfterTheLostOne(t *testing.T) {
 			const to = Date.now(); const ago = (minutes) => new Date(to - minutes * 60_000).toISOString();
 			const x = { id: 'job:1', job: 'job', node: 'a', status: 'running', due: ago(40), ` + fields + ` };
 			x.attempt = x.attempts.length + 1;
-			const [svg] = timeline([x], { width: 802, from: to - 3_600_000, to, lane: (e) => e.job, by: 'job' }); // ten pixels for a minute
+			const [svg] = timeline([x], { width: 802, from: to - 3_600_000, to, lane: (e) => e.job, by: 'job' });
 			return [...svg.querySelectorAll('.bar')].map((bar) => bar.classList[1] + ' from ' + Math.round(bar.x.baseVal.value)).join(', ');
 		})`)
 		if got != want {
