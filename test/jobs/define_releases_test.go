@@ -423,8 +423,9 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 				charge := chronos.Define(c.Nodes["c"], job, ignore[after])
 				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 				defer cancel()
-				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
+				// This one runs first. After the others, a and b may rest, and then chance decides how often c gets it.
 				poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
+				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
 				if err = errors.Join(err, poisonErr, c.Nodes["c"].Sync(ctx)); err != nil {
 					t.Fatal(err)
 				}
