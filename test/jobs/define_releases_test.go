@@ -446,6 +446,33 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 	}
 }
 
+// Below level 6, it takes ordinary retries to reach the other nodes, and these pass over a node that rests. That node
+// may be the one that can decode the payload, so a second failure on another is not final.
+func TestUndecodablePayloadWaitsForARestingNode(t *testing.T) {
+	rig.PlayOlder(t, 5, "a", "b")
+	rig.InCluster(t, []string{"a", "b"}, func(t *testing.T, c *rig.Cluster) {
+		job := chronos.Job{ID: "charge", Retry: chronos.Retry{MaxAttempts: 25, Initial: 100 * time.Millisecond, NoJitter: true}}
+		numbers := chronos.Define(c.Nodes["a"], job, ignore[int])
+		texts := chronos.Define(c.Nodes["b"], job, ignore[string])
+		// Each of these fails on a, the first node by name, before it succeeds on b.
+		_, textsErr := texts.TriggerAll(t.Context(), []string{"1", "2", "3"}, nil)
+		x, err := numbers.Trigger(t.Context(), 7, chronos.TriggerRequest{})
+		if err = errors.Join(textsErr, err); err != nil {
+			t.Fatal(err)
+		}
+		if x, err = c.Nodes["a"].Wait(t.Context(), x.ID); err != nil {
+			t.Fatal(err)
+		}
+		var nodes []string
+		for _, attempt := range x.Attempts {
+			nodes = append(nodes, attempt.Node)
+		}
+		if got := strings.Join(nodes, " "); x.Status != chronos.StatusSucceeded || got != "b b a" {
+			t.Errorf("%s after attempts on %s", rig.RecordText(x), got)
+		}
+	})
+}
+
 // The error of a function that was called is its own, even if it is permanent.
 func TestPermanentErrorGoesToNoOtherNode(t *testing.T) {
 	t.Parallel()
