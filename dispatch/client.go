@@ -50,6 +50,8 @@ func unpooledClient(c *http.Client) *http.Client {
 	}
 	transport = transport.Clone()
 	transport.DisableKeepAlives = true
+	// HTTP/2 still keeps a connection whose request has ended during the dial, and nobody else can close it.
+	transport.IdleConnTimeout = time.Second
 	if conf := transport.TLSClientConfig; conf != nil && slices.Contains(conf.NextProtos, "h2") {
 		transport.ForceAttemptHTTP2 = true // or the copy would offer HTTP/2 without speaking it
 	}

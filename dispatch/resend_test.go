@@ -10,7 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // wrapped is a program's own transport, as for traces.
@@ -133,6 +136,58 @@ func TestResetStreamIsSentAtMostTwice(t *testing.T) {
 	serving.Wait()
 	if r.Outcome != Failed || r.Permanent || got.Load() != 2 {
 		t.Errorf("%d requests: %+v", got.Load(), r)
+	}
+}
+
+// net/http finishes a dial although its request has ended. The connection then belongs to a copy of the program's
+// transport, which the program cannot close.
+func TestConnectionThatComesTooLateIsClosed(t *testing.T) {
+	for name, c := range map[string]struct {
+		atMostOnce bool
+		slowDial   int32
+	}{
+		"second request": {atMostOnce: false, slowDial: 2},
+		"at most once":   {atMostOnce: true, slowDial: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var network pipenet.Network
+				ln := network.Listen("receiver")
+				defer network.Drop("receiver")
+				var dials, closed atomic.Int32
+				go func() {
+					for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+						go func() {
+							resetStreams(conn, new(atomic.Int32))
+							closed.Add(1)
+						}()
+					}
+				}()
+				transport := &http.Transport{Protocols: new(http.Protocols)}
+				transport.Protocols.SetUnencryptedHTTP2(true)
+				transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+					if dials.Add(1) >= c.slowDial {
+						time.Sleep(time.Minute)
+					}
+					return network.Dialer("sender")(ctx, "receiver")
+				}
+				results := make(chan Result, 1)
+				d := New(Config{Client: &http.Client{Transport: transport}, Report: func(r Result) { results <- r }})
+				defer d.Close()
+				a := attempt("test", "")
+				a.Webhook = &Webhook{URL: "http://receiver"}
+				a.AtMostOnce = c.atMostOnce
+				a.Timeout = 10 * time.Second
+				d.Assign([]*Attempt{a})
+				r := <-results
+				time.Sleep(2 * time.Minute)
+				transport.CloseIdleConnections()
+				synctest.Wait()
+				if r.Outcome != TimedOut || closed.Load() != dials.Load() {
+					t.Errorf("%d of %d connections are closed: %+v", closed.Load(), dials.Load(), r)
+				}
+			})
+		})
 	}
 }
 
