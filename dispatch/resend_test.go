@@ -128,7 +128,8 @@ func TestResetStreamIsSentAtMostTwice(t *testing.T) {
 			serving.Go(func() { resetStreams(conn, &got) })
 		}
 	})
-	transport := &http.Transport{Protocols: new(http.Protocols)}
+	// The timeout closes a connection whose dial ends just after CloseIdleConnections.
+	transport := &http.Transport{Protocols: new(http.Protocols), IdleConnTimeout: time.Second}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	r := sendWith(t, Config{Client: &http.Client{Transport: transport}}, &Webhook{URL: "http://" + ln.Addr().String()})
 	transport.CloseIdleConnections()
