@@ -165,7 +165,7 @@ func TestErrorFlagKeepsItsMeaning(t *testing.T) {
 		w := terminalOf(r.T, r.Scheduler)
 		r.Must(r.Handle("fails", func(_ context.Context, x chronos.Execution) error { return errors.New(x.Note) }))
 		r.MustPut(chronos.Job{ID: "once", Handler: "fails"})
-		r.MustPut(chronos.Job{ID: "again", Handler: "fails", Retry: chronos.Retry{MaxAttempts: 2, Initial: 24 * time.Hour, Max: 24 * time.Hour}})
+		r.MustPut(chronos.Job{ID: "again", Handler: "fails", Retry: chronos.Retry{MaxAttempts: 2, Initial: 24 * time.Hour, Max: 24 * time.Hour, NoJitter: true}})
 		r.Start()
 		for _, text := range []string{"timeout", "pay: timeout"} {
 			r.MustTrigger("once", chronos.TriggerRequest{Note: text})

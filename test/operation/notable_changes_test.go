@@ -64,7 +64,7 @@ func TestEachBulkActionIsOneChange(t *testing.T) {
 		must, ann := mustCount(r), chronos.WithNote(chronos.WithActor(r.Ctx, "ann"), "why")
 		r.MustHandle(rig.Fail)
 		must(r.PutAll(r.Ctx, customerJobs(7)))
-		r.MustPut(chronos.Job{ID: "mail", Handler: "h", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour}})
+		r.MustPut(chronos.Job{ID: "mail", Handler: "h", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: true}})
 		r.MustPut(chronos.Job{ID: "hourly", Handler: "nobody", Schedule: chronos.Cron("0 * * * *")})
 		r.Must(r.PauseGroup(ann, "mail", "g", "disputed"))
 		items, err := r.TriggerAll(r.Ctx, "mail", slices.Repeat([]chronos.TriggerRequest{{Group: "g"}}, 2_500))
