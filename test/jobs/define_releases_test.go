@@ -423,7 +423,7 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 				charge := chronos.Define(c.Nodes["c"], job, ignore[after])
 				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 				defer cancel()
-				// This one runs first. After the others, a and b may rest, and then chance decides how often c gets it.
+				// This one must run first: the others make a and b rest, and then chance would decide how often c gets it.
 				poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
 				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
 				if err = errors.Join(err, poisonErr, c.Nodes["c"].Sync(ctx)); err != nil {
@@ -450,11 +450,13 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 // may be the one that can decode the payload, so a second failure on another is not final.
 func TestUndecodablePayloadWaitsForARestingNode(t *testing.T) {
 	rig.PlayOlder(t, 5, "a", "b")
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b"}, func(t *testing.T, c *rig.Cluster) {
 		job := chronos.Job{ID: "charge", Retry: chronos.Retry{MaxAttempts: 25, Initial: 100 * time.Millisecond, NoJitter: true}}
 		numbers := chronos.Define(c.Nodes["a"], job, ignore[int])
 		texts := chronos.Define(c.Nodes["b"], job, ignore[string])
-		// Each of these fails on a, the first node by name, before it succeeds on b.
+		// Each text fails on a, the first node by name, and succeeds on b 100 ms later. After the third failure,
+		// a rests for 250 ms, which covers the number's first two attempts.
 		_, textsErr := texts.TriggerAll(t.Context(), []string{"1", "2", "3"}, nil)
 		x, err := numbers.Trigger(t.Context(), 7, chronos.TriggerRequest{})
 		if err = errors.Join(textsErr, err); err != nil {
