@@ -13,16 +13,15 @@ import (
 // that was removed; and nothing when all is gone.
 func TestLeft(t *testing.T) {
 	dir := t.TempDir()
-	if left := files(dir); len(left) > 0 {
-		t.Fatalf("a new directory has %q", left)
+	if left := leftBehind(dir, nil); len(left) > 0 { // waits until the goroutine of the previous test has ended
+		t.Fatalf("at the start: %q", left)
 	}
-	before := len(goroutines(nil))
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		<-end
 		close(ended)
 	}()
-	if got := goroutines(nil); len(got) != before+1 || !strings.Contains(strings.Join(got, "\n"), "TestLeft") {
+	if got := goroutines(nil); len(got) != 1 || !strings.Contains(strings.Join(got, "\n"), "TestLeft") {
 		t.Errorf("goroutines: %q", got)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "sub"), 0o700); err != nil {
@@ -45,7 +44,7 @@ func TestLeft(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "sub")); err != nil { // on Windows, too
 		t.Fatal(err)
 	}
-	if got := goroutines([]string{"testleak.TestLeft.func1"}); len(got) != before {
+	if got := goroutines([]string{"testleak.TestLeft.func1"}); len(got) != 0 {
 		t.Errorf("allowed, and reported: %q", got)
 	}
 	close(end)
