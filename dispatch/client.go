@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -41,6 +42,33 @@ func newTransportWith(dialer *net.Dialer) *http.Transport {
 	}
 }
 
+// copyOnDemand returns a function that derives a client from d.client at its first call, and returns that one ever after.
+func (d *Dispatcher) copyOnDemand(derive func(*http.Client) *http.Client) func() *http.Client {
+	return sync.OnceValue(func() *http.Client {
+		c := derive(d.client)
+		if c != d.client {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.copies = append(d.copies, c)
+		}
+		return c
+	})
+}
+
+// closeConnections closes the idle connections of the transports that d has made, and ends their dials for
+// requests that are over. The program's own transport may still serve the program.
+func (d *Dispatcher) closeConnections() {
+	if d.ownTransport != nil {
+		d.ownTransport.CloseIdleConnections()
+	}
+	d.mu.Lock()
+	copies := d.copies
+	d.mu.Unlock()
+	for _, c := range copies {
+		c.CloseIdleConnections()
+	}
+}
+
 // unpooledClient returns a copy of c that opens a new connection for each request. A client whose
 // transport is not an *http.Transport stays as it is.
 func unpooledClient(c *http.Client) *http.Client {
@@ -50,7 +78,7 @@ func unpooledClient(c *http.Client) *http.Client {
 	}
 	transport = transport.Clone()
 	transport.DisableKeepAlives = true
-	// HTTP/2 still keeps a connection whose request has ended during the dial, and nobody else can close it.
+	// Without this, HTTP/2 keeps a connection whose request has ended during the dial, and gives it to a later one.
 	transport.IdleConnTimeout = time.Second
 	if conf := transport.TLSClientConfig; conf != nil && slices.Contains(conf.NextProtos, "h2") {
 		transport.ForceAttemptHTTP2 = true // or the copy would offer HTTP/2 without speaking it

@@ -106,6 +106,7 @@ type Dispatcher struct {
 	ended        endedAttempts
 	refusal      error           // if not nil, why no attempt is started
 	drainWaiters []chan struct{} // closed when live becomes empty
+	copies       []*http.Client  // those of atMostOnceClient and resendClient that have a transport of their own
 
 	due           dueQueue
 	awaitMemory   map[*Attempt]bool // due attempts whose claims wait
@@ -155,8 +156,8 @@ func New(cfg Config) *Dispatcher {
 		d.ownTransport = newTransport(cfg.BlockPrivate)
 		d.client = &http.Client{Transport: d.ownTransport}
 	}
-	d.atMostOnceClient = sync.OnceValue(func() *http.Client { return onceClient(d.client) })
-	d.resendClient = sync.OnceValue(func() *http.Client { return unpooledClient(d.client) })
+	d.atMostOnceClient = d.copyOnDemand(onceClient)
+	d.resendClient = d.copyOnDemand(unpooledClient)
 	go d.startWhenDue()
 	return d
 }

@@ -47,9 +47,7 @@ func (d *Dispatcher) Close() {
 		cancel()
 		err := d.drain(endedCtx, errClosed)
 		<-d.done
-		if d.ownTransport != nil {
-			d.ownTransport.CloseIdleConnections()
-		}
+		d.closeConnections()
 		if err != nil && !errors.Is(err, ErrStuck) {
 			d.log.Warn("chronos: closed before all results were taken", "error", err)
 		}

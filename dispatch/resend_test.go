@@ -140,56 +140,142 @@ func TestResetStreamIsSentAtMostTwice(t *testing.T) {
 	}
 }
 
-// net/http finishes a dial although its request has ended. The connection then belongs to a copy of the program's
-// transport, which the program cannot close.
+// slowDials is a program's transport for HTTP/2, and a receiver that resets each request. After a number of
+// quick dials, each takes an hour. net/http goes on with a dial although its request has ended.
+type slowDials struct {
+	client        *http.Client
+	dialing, open atomic.Int32
+}
+
+func newSlowDials(t *testing.T, quick int32) *slowDials {
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	s := &slowDials{client: &http.Client{Transport: transport}}
+	var network pipenet.Network
+	ln := network.Listen("receiver")
+	t.Cleanup(func() { network.Drop("receiver") })
+	t.Cleanup(transport.CloseIdleConnections)
+	go func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			s.open.Add(1)
+			go func() {
+				defer s.open.Add(-1)
+				resetStreams(conn, new(atomic.Int32))
+			}()
+		}
+	}()
+	var dials atomic.Int32
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		s.dialing.Add(1)
+		defer s.dialing.Add(-1)
+		if dials.Add(1) > quick {
+			select {
+			case <-time.After(time.Hour):
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
+		return network.Dialer("sender")(ctx, "receiver")
+	}
+	return s
+}
+
+// timeOut returns a Dispatcher whose only attempt has timed out during a dial.
+func (s *slowDials) timeOut(t *testing.T, atMostOnce bool) *Dispatcher {
+	results := make(chan Result, 1)
+	d := New(Config{Client: s.client, Report: func(r Result) { results <- r }})
+	t.Cleanup(d.Close)
+	a := attempt("test", "")
+	a.Webhook = &Webhook{URL: "http://receiver"}
+	a.AtMostOnce = atMostOnce
+	a.Timeout = 10 * time.Second
+	d.Assign([]*Attempt{a})
+	if r := <-results; r.Outcome != TimedOut || s.dialing.Load() == 0 {
+		t.Fatalf("%d dials: %+v", s.dialing.Load(), r)
+	}
+	return d
+}
+
+// These requests use a copy of the program's transport, which the program cannot reach.
+var overCopies = map[string]struct {
+	atMostOnce bool
+	quickDials int32
+}{
+	"second request": {atMostOnce: false, quickDials: 1},
+	"at most once":   {atMostOnce: true, quickDials: 0},
+}
+
 func TestConnectionThatComesTooLateIsClosed(t *testing.T) {
-	for name, c := range map[string]struct {
-		atMostOnce bool
-		slowDial   int32
-	}{
-		"second request": {atMostOnce: false, slowDial: 2},
-		"at most once":   {atMostOnce: true, slowDial: 1},
-	} {
+	for name, c := range overCopies {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var network pipenet.Network
-				ln := network.Listen("receiver")
-				defer network.Drop("receiver")
-				var dials, closed atomic.Int32
-				go func() {
-					for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
-						go func() {
-							resetStreams(conn, new(atomic.Int32))
-							closed.Add(1)
-						}()
-					}
-				}()
-				transport := &http.Transport{Protocols: new(http.Protocols)}
-				transport.Protocols.SetUnencryptedHTTP2(true)
-				transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-					if dials.Add(1) >= c.slowDial {
-						time.Sleep(time.Minute)
-					}
-					return network.Dialer("sender")(ctx, "receiver")
-				}
-				results := make(chan Result, 1)
-				d := New(Config{Client: &http.Client{Transport: transport}, Report: func(r Result) { results <- r }})
-				defer d.Close()
-				a := attempt("test", "")
-				a.Webhook = &Webhook{URL: "http://receiver"}
-				a.AtMostOnce = c.atMostOnce
-				a.Timeout = 10 * time.Second
-				d.Assign([]*Attempt{a})
-				r := <-results
-				time.Sleep(2 * time.Minute)
-				transport.CloseIdleConnections()
-				synctest.Wait()
-				if r.Outcome != TimedOut || closed.Load() != dials.Load() {
-					t.Errorf("%d of %d connections are closed: %+v", closed.Load(), dials.Load(), r)
+				s := newSlowDials(t, c.quickDials)
+				s.timeOut(t, c.atMostOnce)
+				s.client.CloseIdleConnections()
+				time.Sleep(time.Hour) // ends ten seconds after the dial
+				if s.dialing.Load() != 0 || s.open.Load() != 0 {
+					t.Errorf("%d dials and %d connections are left", s.dialing.Load(), s.open.Load())
 				}
 			})
 		})
 	}
+}
+
+func TestCloseEndsTheDialsOfItsCopies(t *testing.T) {
+	for name, c := range overCopies {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSlowDials(t, c.quickDials)
+				s.timeOut(t, c.atMostOnce).Close()
+				s.client.CloseIdleConnections()
+				synctest.Wait()
+				if s.dialing.Load() != 0 {
+					t.Errorf("%d dials are left", s.dialing.Load())
+				}
+			})
+		})
+	}
+}
+
+func TestCloseLeavesTheTransportOfTheProgramAlone(t *testing.T) {
+	for _, atMostOnce := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSlowDials(t, 0)
+			if atMostOnce { // a wrapped transport cannot be copied, so it serves these attempts, too
+				s.client.Transport = wrapped{transportOf(s.client)}
+			}
+			s.timeOut(t, atMostOnce).Close()
+			synctest.Wait()
+			if s.dialing.Load() != 1 {
+				t.Errorf("at most once %v: %d dials go on", atMostOnce, s.dialing.Load())
+			}
+		})
+	}
+}
+
+// The short idle timeout of a copy does not apply to a connection that waits for an answer.
+func TestCopyWaitsForASlowAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network pipenet.Network
+		var onlyHTTP2 http.Protocols
+		onlyHTTP2.SetUnencryptedHTTP2(true)
+		slow := func(http.ResponseWriter, *http.Request) { time.Sleep(time.Minute) }
+		server := &http.Server{Protocols: &onlyHTTP2, Handler: http.HandlerFunc(slow)}
+		ln := network.Listen("receiver")
+		go func() { _ = server.Serve(ln) }()
+		defer server.Close()
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return network.Dialer("sender")(ctx, "receiver")
+		}
+		resp, err := unpooledClient(&http.Client{Transport: &http.Transport{Protocols: &onlyHTTP2, DialContext: dial}}).Get("http://receiver")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.ProtoMajor != 2 || resp.StatusCode != http.StatusOK {
+			t.Errorf("%s %s", resp.Proto, resp.Status)
+		}
+	})
 }
 
 // resetStreams speaks as much HTTP/2 as it takes to answer each request with a protocol error.
