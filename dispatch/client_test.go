@@ -1,12 +1,21 @@
 package dispatch
 
 import (
+	"bufio"
+	"context"
 	"crypto/tls"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // hop is what one server of a chain of redirects saw.
@@ -155,4 +164,174 @@ func TestTransportLimits(t *testing.T) {
 	if r := sendWith(t, Config{}, &Webhook{URL: tlsServer.URL}); r.Outcome != Failed || r.Permanent || !strings.Contains(r.Error, "certificate") {
 		t.Errorf("unknown certificate: %+v", r)
 	}
+}
+
+// slowDials is a program's transport for HTTP/2, and a receiver that resets each request. After a number of
+// quick dials, each takes an hour. net/http goes on with a dial although its request has ended.
+type slowDials struct {
+	client        *http.Client
+	dialing, open atomic.Int32
+}
+
+func newSlowDials(t *testing.T, quick int32) *slowDials {
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	s := &slowDials{client: &http.Client{Transport: transport}}
+	var network pipenet.Network
+	ln := network.Listen("receiver")
+	t.Cleanup(func() { network.Drop("receiver") })
+	t.Cleanup(transport.CloseIdleConnections)
+	go func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			s.open.Add(1)
+			go func() {
+				defer s.open.Add(-1)
+				resetStreams(conn, new(atomic.Int32))
+			}()
+		}
+	}()
+	var dials atomic.Int32
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		s.dialing.Add(1)
+		defer s.dialing.Add(-1)
+		if dials.Add(1) > quick {
+			select {
+			case <-time.After(time.Hour):
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
+		return network.Dialer("sender")(ctx, "receiver")
+	}
+	return s
+}
+
+// timeOut returns a Dispatcher whose attempts, one for each value, have all timed out during a dial.
+func (s *slowDials) timeOut(t *testing.T, atMostOnce ...bool) *Dispatcher {
+	results := make(chan Result, 1)
+	d := New(Config{Client: s.client, Report: func(r Result) { results <- r }})
+	t.Cleanup(d.Close)
+	for i, once := range atMostOnce {
+		a := attempt(strconv.Itoa(i), "")
+		a.Webhook = &Webhook{URL: "http://receiver"}
+		a.AtMostOnce = once
+		a.Timeout = 10 * time.Second
+		d.Assign([]*Attempt{a})
+		if r := <-results; r.Outcome != TimedOut || int(s.dialing.Load()) <= i {
+			t.Fatalf("%d dials: %+v", s.dialing.Load(), r)
+		}
+	}
+	return d
+}
+
+// The second request of an attempt and one with AtMostOnce each use a copy of the program's transport, which
+// the program cannot reach.
+func TestCopiesLeaveNoConnection(t *testing.T) {
+	for name, end := range map[string]func(*Dispatcher){
+		"the dials end": func(*Dispatcher) { time.Sleep(time.Hour) },
+		"Close":         (*Dispatcher).Close,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSlowDials(t, 1)
+				d := s.timeOut(t, false, true)
+				s.client.CloseIdleConnections()
+				end(d)
+				synctest.Wait()
+				if s.dialing.Load() != 0 || s.open.Load() != 0 {
+					t.Errorf("%d dials and %d connections are left", s.dialing.Load(), s.open.Load())
+				}
+			})
+		})
+	}
+}
+
+func TestCloseLeavesTheTransportOfTheProgramAlone(t *testing.T) {
+	for _, atMostOnce := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSlowDials(t, 0)
+			if atMostOnce { // a wrapped transport cannot be copied, so it serves these attempts, too
+				s.client.Transport = wrapped{transportOf(s.client)}
+			}
+			s.timeOut(t, atMostOnce).Close()
+			synctest.Wait()
+			if s.dialing.Load() != 1 {
+				t.Errorf("at most once %v: %d dials go on", atMostOnce, s.dialing.Load())
+			}
+		})
+	}
+}
+
+func TestCloseClosesTheConnectionsOfItsOwnClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, receiver := net.Pipe()
+		defer receiver.Close()
+		var closed atomic.Bool
+		go func() {
+			requests := bufio.NewReader(receiver)
+			_, _ = http.ReadRequest(requests)
+			_, _ = io.WriteString(receiver, "HTTP/1.1 204 No Content\r\n\r\n")
+			_, _ = io.Copy(io.Discard, requests)
+			closed.Store(true)
+		}()
+		results := make(chan Result, 1)
+		d := New(Config{Report: func(r Result) { results <- r }})
+		d.ownTransport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+		a := attempt("test", "")
+		a.Webhook = &Webhook{URL: "http://receiver"}
+		d.Assign([]*Attempt{a})
+		r := <-results
+		synctest.Wait()
+		wasKept := !closed.Load()
+		d.Close()
+		synctest.Wait()
+		if r.Outcome != Succeeded || !wasKept || !closed.Load() {
+			t.Errorf("kept before Close: %v, closed after it: %v; %+v", wasKept, closed.Load(), r)
+		}
+	})
+}
+
+func TestOnlyAtMostOnceGivesUpHTTP2(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.EnableHTTP2 = true
+	server.TLS = &tls.Config{NextProtos: []string{"h2", "http/1.1"}}
+	server.StartTLS()
+	defer server.Close()
+	d := New(Config{Client: server.Client(), Report: func(Result) {}})
+	defer d.Close()
+	for want, client := range map[int]*http.Client{1: d.atMostOnceClient(), 2: d.resendClient()} {
+		resp, err := client.Get(server.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.ProtoMajor != want {
+			t.Errorf("%s, want HTTP/%d", resp.Proto, want)
+		}
+	}
+}
+
+// The short idle timeout of a copy does not apply to a connection that waits for an answer.
+func TestCopyWaitsForASlowAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network pipenet.Network
+		var onlyHTTP2 http.Protocols
+		onlyHTTP2.SetUnencryptedHTTP2(true)
+		slow := func(http.ResponseWriter, *http.Request) { time.Sleep(time.Minute) }
+		server := &http.Server{Protocols: &onlyHTTP2, Handler: http.HandlerFunc(slow)}
+		ln := network.Listen("receiver")
+		go func() { _ = server.Serve(ln) }()
+		defer server.Close()
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return network.Dialer("sender")(ctx, "receiver")
+		}
+		resp, err := unpooledClient(&http.Client{Transport: &http.Transport{Protocols: &onlyHTTP2, DialContext: dial}}).Get("http://receiver")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.ProtoMajor != 2 || resp.StatusCode != http.StatusOK {
+			t.Errorf("%s %s", resp.Proto, resp.Status)
+		}
+	})
 }
