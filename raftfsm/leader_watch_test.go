@@ -24,7 +24,7 @@ func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
 		c := &starvable{trio: newTrio(t, "a", "b", "c"), lags: map[string]*atomic.Int64{"a": {}, "b": {}, "c": {}}}
 		c.change = func(cfg *Config) {
 			inMemory(cfg)
-			pacedLinks(func(int) { c.writes.Add(1) })(cfg)
+			pacedLinks(func(string, int) { c.writes.Add(1) })(cfg)
 			lag := c.lags[cfg.ID]
 			cfg.CommitTimeout = 0
 			cfg.Yield = func() { time.Sleep(time.Duration(lag.Load())) }

@@ -79,20 +79,22 @@ func withSnapshotDue(t *testing.T, change func(*Config), test func(t *testing.T,
 	})
 }
 
-// paced is a connection that calls a function before each write, with the number of bytes written so far.
+// paced is a connection that calls a function before each write, with the address that was dialed and the number
+// of bytes written so far. Only both tell a snapshot's stream from a connection that has carried as much of the log.
 type paced struct {
 	net.Conn
-	before  func(written int)
+	before  func(to string, written int)
+	to      string
 	written int
 }
 
 func (p *paced) Write(b []byte) (int, error) {
-	p.before(p.written)
+	p.before(p.to, p.written)
 	p.written += len(b)
 	return p.Conn.Write(b)
 }
 
-func pacedLinks(before func(written int)) func(*Config) {
+func pacedLinks(before func(to string, written int)) func(*Config) {
 	return func(cfg *Config) {
 		dial := cfg.Cluster.Dial
 		cfg.Cluster.Dial = func(ctx context.Context, to string) (net.Conn, error) {
@@ -100,7 +102,7 @@ func pacedLinks(before func(written int)) func(*Config) {
 			if err != nil {
 				return nil, err
 			}
-			return &paced{Conn: conn, before: before}, nil
+			return &paced{Conn: conn, before: before, to: to}, nil
 		}
 	}
 }
@@ -109,10 +111,10 @@ func pacedLinks(before func(written int)) func(*Config) {
 // leader, and without a limit on the follower.
 func TestSilentSnapshotStream(t *testing.T) {
 	t.Parallel()
-	var halfway atomic.Pointer[func()]
-	withSnapshotDue(t, pacedLinks(func(written int) {
+	var halfway atomic.Pointer[func(to string)]
+	withSnapshotDue(t, pacedLinks(func(to string, written int) {
 		if f := halfway.Load(); f != nil && written > 1<<20 {
-			(*f)()
+			(*f)(to)
 		}
 	}), func(t *testing.T, c *trio, leader, behind string) {
 		silenced := false
@@ -120,7 +122,12 @@ func TestSilentSnapshotStream(t *testing.T) {
 			silenced = true
 			c.wires.Silence(c.addrs[leader], c.addrs[behind])
 		})
-		halfway.Store(&silence)
+		silenceSnapshot := func(to string) {
+			if to == c.addrs[behind] {
+				silence()
+			}
+		}
+		halfway.Store(&silenceSnapshot)
 		began := time.Now()
 		c.start(behind)
 		if took := time.Since(began); !silenced || took > 25*time.Second {
@@ -131,20 +138,21 @@ func TestSilentSnapshotStream(t *testing.T) {
 
 func TestSlowSnapshotKeepsStream(t *testing.T) {
 	t.Parallel()
-	var slow atomic.Bool
+	var slow atomic.Pointer[string] // an address
 	var drops dropCounter
 	withSnapshotDue(t, func(cfg *Config) {
 		cfg.Logger = drops.logger()
-		pacedLinks(func(written int) {
-			if slow.Load() && written > 200<<10 && written < 1500<<10 {
+		pacedLinks(func(to string, written int) {
+			if addr := slow.Load(); addr != nil && *addr == to && written > 200<<10 && written < 1500<<10 {
 				time.Sleep(8 * time.Second)
 			}
 		})(cfg)
 	}, func(t *testing.T, c *trio, _, behind string) {
-		slow.Store(true)
+		addr := c.addrs[behind]
+		slow.Store(&addr)
 		began := time.Now()
 		c.start(behind)
-		slow.Store(false)
+		slow.Store(nil)
 		if took := time.Since(began); took < 30*time.Second || drops.Load() > 0 {
 			t.Errorf("it was ready after %v, with %d dropped connections", took, drops.Load())
 		}
