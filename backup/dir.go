@@ -47,8 +47,7 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	d.removeAbandoned()
-	f, err := os.CreateTemp(string(d), partialPrefix+"*")
+	f, err := d.createPartial()
 	if err != nil {
 		return err
 	}
@@ -64,14 +63,28 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 	return disk.SyncDir(string(d))
 }
 
+// createPartial creates a partial file, and removes abandoned ones. The new file tells the time by which their
+// age is judged, because a network volume has a clock of its own.
+func (d dir) createPartial() (*os.File, error) {
+	f, err := os.CreateTemp(string(d), partialPrefix+"*")
+	if err != nil { // abandoned files may have filled the volume
+		d.removeAbandoned(time.Now())
+		return os.CreateTemp(string(d), partialPrefix+"*")
+	}
+	if info, err := f.Stat(); err == nil {
+		d.removeAbandoned(info.ModTime())
+	}
+	return f, nil
+}
+
 // removeAbandoned removes the partial files of killed processes. What it cannot remove, the next call does.
-func (d dir) removeAbandoned() {
+func (d dir) removeAbandoned(now time.Time) {
 	entries, _ := os.ReadDir(string(d))
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), partialPrefix) {
 			continue
 		}
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > abandonedAfter {
 			_ = disk.Remove(filepath.Join(string(d), e.Name()))
 		}
 	}

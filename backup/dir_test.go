@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
@@ -41,6 +42,27 @@ func TestDirShowsOnlyWholeFiles(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(filepath.Join(path, "*")); !slices.Equal(left, []string{growing}) {
 		t.Errorf("left are %v", left)
+	}
+}
+
+// A network volume has a clock of its own.
+func TestDirJudgesAgeByTheClockOfTheVolume(t *testing.T) {
+	for _, ahead := range []time.Duration{-72 * time.Hour, 72 * time.Hour} {
+		path, onVolume := t.TempDir(), time.Now()
+		abandoned, growing := filepath.Join(path, ".chronos-partial-1"), filepath.Join(path, ".chronos-partial-2")
+		longAgo := onVolume.Add(-2 * time.Hour)
+		if err := errors.Join(os.WriteFile(abandoned, nil, 0o600), os.Chtimes(abandoned, longAgo, longAgo), os.WriteFile(growing, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(onVolume.Add(ahead)))
+			if err := backup.Dir(path).Put(t.Context(), "whole", strings.NewReader("x")); err != nil {
+				t.Error(err)
+			}
+		})
+		if left, _ := filepath.Glob(filepath.Join(path, ".*")); !slices.Equal(left, []string{growing}) {
+			t.Errorf("a process that is %v ahead leaves %v", ahead, left)
+		}
 	}
 }
 
