@@ -67,11 +67,14 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 // age is judged, because a network volume has a clock of its own.
 func (d dir) createPartial() (*os.File, error) {
 	f, err := os.CreateTemp(string(d), partialPrefix+"*")
-	if err != nil { // abandoned files may have filled the volume
+	if disk.IsFull(err) { // abandoned files may have filled the volume, and then only the process's clock is left
 		d.removeAbandoned(time.Now())
 		return os.CreateTemp(string(d), partialPrefix+"*")
 	}
-	if info, err := f.Stat(); err == nil {
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Lstat(f.Name()); err == nil { // by name, as the times of the others are read
 		d.removeAbandoned(info.ModTime())
 	}
 	return f, nil
