@@ -78,7 +78,7 @@ func unpooledClient(c *http.Client) *http.Client {
 	}
 	transport = transport.Clone()
 	transport.DisableKeepAlives = true
-	// Without this, HTTP/2 keeps a connection whose request has ended during the dial, and gives it to a later one.
+	// HTTP/2 still keeps a connection whose request has ended during the dial. This limits for how long.
 	transport.IdleConnTimeout = time.Second
 	if conf := transport.TLSClientConfig; conf != nil && slices.Contains(conf.NextProtos, "h2") {
 		transport.ForceAttemptHTTP2 = true // or the copy would offer HTTP/2 without speaking it
