@@ -63,18 +63,19 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 	return disk.SyncDir(string(d))
 }
 
-// createPartial creates a partial file, and removes abandoned ones. The new file tells the time by which their
-// age is judged, because a network volume has a clock of its own.
+// createPartial creates a partial file, and removes abandoned ones. It takes the current time from the new file,
+// because the clock of a network volume may differ from that of this process. Only a volume that is too full for a
+// new file leaves no choice but the process's clock.
 func (d dir) createPartial() (*os.File, error) {
 	f, err := os.CreateTemp(string(d), partialPrefix+"*")
-	if disk.IsFull(err) { // abandoned files may have filled the volume, and then only the process's clock is left
+	if disk.IsFull(err) { // abandoned files may have filled the volume
 		d.removeAbandoned(time.Now())
 		return os.CreateTemp(string(d), partialPrefix+"*")
 	}
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Lstat(f.Name()); err == nil { // by name, as the times of the others are read
+	if info, err := os.Lstat(f.Name()); err == nil { // not f.Stat, for which a mount may answer from its cache
 		d.removeAbandoned(info.ModTime())
 	}
 	return f, nil

@@ -106,7 +106,7 @@ type Dispatcher struct {
 	ended        endedAttempts
 	refusal      error           // if not nil, why no attempt is started
 	drainWaiters []chan struct{} // closed when live becomes empty
-	copies       []*http.Client  // those of atMostOnceClient and resendClient that have a transport of their own
+	copies       []*http.Client  // of client, made by copyOnDemand; Close closes their connections
 
 	due           dueQueue
 	awaitMemory   map[*Attempt]bool // due attempts whose claims wait

@@ -80,7 +80,7 @@ func withSnapshotDue(t *testing.T, change func(*Config), test func(t *testing.T,
 }
 
 // paced is a connection that calls a function before each write, with the address that was dialed and the number
-// of bytes written so far. Only both tell a snapshot's stream from a connection that has carried as much of the log.
+// of bytes written so far. The number alone does not identify a snapshot, because the log is as large.
 type paced struct {
 	net.Conn
 	before  func(to string, written int)
