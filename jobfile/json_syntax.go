@@ -43,12 +43,8 @@ func syntaxError(text []byte) error {
 }
 
 // locateError converts an error of encoding/json, which has read the text up to at, to one that says
-// where in the file the mistake is.
+// at which token the mistake is. It ignores the error's own offset, whose meaning differs between releases of Go.
 func locateError(text []byte, at int, err error) error {
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) && int(syntax.Offset) > 0 {
-		at = max(at, int(syntax.Offset)-1)
-	}
 	at = skipSeparators(text, at) // versions of encoding/json differ in whether the offset includes a comma
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || at >= len(text) {
 		line, column := lineAndColumn(text, len(text))
