@@ -57,7 +57,7 @@ func (c *call) decodeBody(into any) error {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return bodyProblem(err)
+		return bodyProblem(body, err)
 	}
 	return c.checkFilterIn(into)
 }
@@ -147,7 +147,7 @@ func checkBody(body []byte, t reflect.Type, entriesMax int) error {
 	c := bodyCheck{body: body, entriesMax: entriesMax, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
 	if err := c.checkValue("", t); err != nil {
-		return bodyProblem(err)
+		return bodyProblem(body, err)
 	}
 	if _, err := c.dec.Token(); !errors.Is(err, io.EOF) {
 		return invalid("body", "has something behind its JSON value")
@@ -320,14 +320,14 @@ func fieldType(t reflect.Type, name string) (reflect.Type, bool) {
 }
 
 // bodyProblem explains why a body cannot be decoded.
-func bodyProblem(err error) error {
+func bodyProblem(body []byte, err error) error {
 	var p problem
 	var syntax *json.SyntaxError
 	switch {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &syntax):
-		return invalid("body", fmt.Sprintf("is not JSON (at byte %d)", syntax.Offset))
+		return invalid("body", fmt.Sprintf("is not JSON (at byte %d)", syntaxErrorAt(body)))
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		return invalid("body", "is cut off")
 	}
@@ -336,4 +336,16 @@ func bodyProblem(err error) error {
 		return invalid(kind.Field, "is out of range")
 	}
 	return invalid("body", "is not what this call takes")
+}
+
+// syntaxErrorAt returns the offset of the character at which a body stops being JSON. It reads the body again,
+// because before Go 1.27, the offset in an error of a Decoder leaves out the delimiters that Token has read.
+func syntaxErrorAt(body []byte) int {
+	var syntax *json.SyntaxError
+	if !errors.As(json.Unmarshal(body, new(json.RawMessage)), &syntax) {
+		return len(body)
+	}
+	// The offset lies behind the character's first byte, and from Go 1.27 on behind its last.
+	_, size := utf8.DecodeLastRune(body[:min(int(syntax.Offset), len(body))])
+	return int(syntax.Offset) - size
 }
