@@ -59,7 +59,7 @@ func TestOutcomes(t *testing.T) {
 			Result{Outcome: Failed, Permanent: true, HasRetryAfter: true, RetryAfter: time.Minute, Error: "put off by 1m0s"}},
 		{"panic", opt{}, func(context.Context, *Attempt) error { panic("ouch") }, Result{Outcome: Failed, Error: "panic: ouch"}},
 		{"panic with nil", opt{}, func(context.Context, *Attempt) error { panic(nil) },
-			Result{Outcome: Failed, Error: "panic: panic called with nil argument"}},
+			Result{Outcome: Failed, Error: "panic: " + new(runtime.PanicNilError).Error()}},
 		{"runtime error", opt{}, func(_ context.Context, a *Attempt) error { _ = a.Payload[a.Number]; return nil },
 			Result{Outcome: Failed, Error: "panic: runtime error: index out of range [1] with length 0"}},
 		{"panic with a broken value", opt{}, func(context.Context, *Attempt) error { panic(brokenString{}) },
