@@ -166,7 +166,7 @@ func TestTransportLimits(t *testing.T) {
 	}
 }
 
-// slowDials is a program's transport for HTTP/2, and a receiver that resets each request. After a number of
+// slowDials is a program's transport for HTTP/2, and a receiver that refuses each request. After a number of
 // quick dials, each takes an hour. net/http goes on with a dial although its request has ended.
 type slowDials struct {
 	client        *http.Client
@@ -185,7 +185,7 @@ func newSlowDials(t *testing.T, quick int32) *slowDials {
 			s.open.Add(1)
 			go func() {
 				defer s.open.Add(-1)
-				resetStreams(conn, new(atomic.Int32))
+				resetStreams(conn, refusedStream, new(atomic.Int32))
 			}()
 		}
 	}()

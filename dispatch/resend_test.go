@@ -112,8 +112,26 @@ func TestAttemptIsSentAtMostTwice(t *testing.T) {
 	}
 }
 
-// Over HTTP/2, net/http sends a request up to eight times if the receiver resets it with a protocol error.
+// The codes with which a receiver resets a stream of HTTP/2.
+const (
+	protocolError = 1
+	refusedStream = 7
+)
+
+// Over HTTP/2, net/http sends a request up to eight times if the receiver refuses it. Before Go 1.27, it also
+// does so after a protocol error.
 func TestResetStreamIsSentAtMostTwice(t *testing.T) {
+	if r, requests := sendToResets(t, refusedStream); r.Outcome != Failed || r.Permanent || requests != 2 {
+		t.Errorf("refused, %d requests: %+v", requests, r)
+	}
+	if r, requests := sendToResets(t, protocolError); r.Outcome != Failed || r.Permanent || requests < 1 || requests > 2 {
+		t.Errorf("protocol error, %d requests: %+v", requests, r)
+	}
+}
+
+// sendToResets makes an attempt whose receiver resets each request with a code.
+func sendToResets(t *testing.T, code byte) (r Result, requests int32) {
+	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -122,24 +140,22 @@ func TestResetStreamIsSentAtMostTwice(t *testing.T) {
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
-			serving.Go(func() { resetStreams(conn, &got) })
+			serving.Go(func() { resetStreams(conn, code, &got) })
 		}
 	})
 	// The timeout closes a connection whose dial ends just after CloseIdleConnections.
 	transport := &http.Transport{Protocols: new(http.Protocols), IdleConnTimeout: time.Second}
 	transport.Protocols.SetUnencryptedHTTP2(true)
-	r := sendWith(t, Config{Client: &http.Client{Transport: transport}}, &Webhook{URL: "http://" + ln.Addr().String()})
+	r = sendWith(t, Config{Client: &http.Client{Transport: transport}}, &Webhook{URL: "http://" + ln.Addr().String()})
 	transport.CloseIdleConnections()
 	_ = ln.Close()
 	serving.Wait()
-	if r.Outcome != Failed || r.Permanent || got.Load() != 2 {
-		t.Errorf("%d requests: %+v", got.Load(), r)
-	}
+	return r, got.Load()
 }
 
-// resetStreams speaks as much HTTP/2 as it takes to answer each request with a protocol error.
-func resetStreams(conn net.Conn, got *atomic.Int32) {
-	const preface, headers, reset, settings, protocolError = 24, 1, 3, 4, 1
+// resetStreams speaks as much HTTP/2 as it takes to reset each request with a code.
+func resetStreams(conn net.Conn, code byte, got *atomic.Int32) {
+	const preface, headers, reset, settings = 24, 1, 3, 4
 	defer conn.Close()
 	_, _ = io.CopyN(io.Discard, conn, preface)
 	_, _ = conn.Write([]byte{0, 0, 0, settings, 0, 0, 0, 0, 0})
@@ -151,7 +167,7 @@ func resetStreams(conn net.Conn, got *atomic.Int32) {
 		_, _ = io.CopyN(io.Discard, conn, int64(head[1])<<8|int64(head[2]))
 		if head[3] == headers {
 			got.Add(1)
-			_, _ = conn.Write([]byte{0, 0, 4, reset, 0, head[5], head[6], head[7], head[8], 0, 0, 0, protocolError})
+			_, _ = conn.Write([]byte{0, 0, 4, reset, 0, head[5], head[6], head[7], head[8], 0, 0, 0, code})
 		}
 	}
 }
