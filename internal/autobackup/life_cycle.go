@@ -108,7 +108,8 @@ type LifeCycle struct {
 	options Options
 	node    Node
 
-	lock      *backups.Lock   // nil unless the scheduler writes backups
+	store     *watchedStore   // nil unless the scheduler writes backups
+	lock      *backups.Lock   // likewise
 	keeper    *backups.Keeper // nil until Start has begun to write them
 	last      lastBackup
 	releasing sync.WaitGroup
@@ -118,8 +119,9 @@ type LifeCycle struct {
 func New(options Options, node Node) *LifeCycle {
 	l := &LifeCycle{options: options, node: node}
 	if options.writes() {
+		l.store = watch(options.Store)
 		l.lock = backups.NewLock(backups.LockConfig{
-			Store: options.Store, Logger: node.Logger, Node: options.Node, Scheduler: node.Identity, Leads: node.IsLeader,
+			Store: l.store, Logger: node.Logger, Node: options.Node, Scheduler: node.Identity, Leads: node.IsLeader,
 		})
 	}
 	return l
@@ -130,7 +132,7 @@ func (l *LifeCycle) keeperConfig() backups.Config {
 	o := &l.options
 	n := &l.node
 	return backups.Config{
-		Store: o.Store, Interval: o.Interval, Keep: o.Keep, KeepDays: o.KeepDays, Logger: n.Logger,
+		Store: l.store, Interval: o.Interval, Keep: o.Keep, KeepDays: o.KeepDays, Logger: n.Logger,
 		Vital: o.livesOnBackups(), Single: o.isSingleReplica(), Lock: l.lock, RestoreBefore: o.RestoreBefore,
 		State: n.State(), Leads: n.IsLeader, CatchUp: n.CatchUp, Claim: n.Claim, WholeLog: n.WholeLog, Write: n.Write, Busy: n.Busy,
 	}

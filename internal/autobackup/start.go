@@ -2,8 +2,10 @@ package autobackup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -39,9 +41,32 @@ func (l *LifeCycle) startKeeper(starting context.Context) {
 	})
 	l.keeper = backups.Start(cfg)
 	if mustWait && l.options.Cluster == nil {
-		notes.Await(starting, lives.Backup, done, l.node.Logger)
+		l.awaitFirstRound(starting, done)
 	}
 }
+
+// firstAnswerLimit is how long a start waits for a backup if the store answers no call.
+const firstAnswerLimit = 5 * time.Second
+
+// awaitFirstRound holds up a start until done is closed. It gives up early on a store that does not answer. More time
+// would not help then, so it ends that wait through the context, which does not make the next wait longer.
+func (l *LifeCycle) awaitFirstRound(starting context.Context, done <-chan struct{}) {
+	ctx, giveUp := context.WithCancelCause(starting)
+	defer giveUp(nil)
+	check := time.AfterFunc(firstAnswerLimit, func() {
+		if !l.store.hasAnswered() {
+			giveUp(errNoAnswer)
+		}
+	})
+	defer check.Stop()
+	l.node.Notes().Await(ctx, lives.Backup, done, l.node.Logger)
+	if errors.Is(context.Cause(ctx), errNoAnswer) {
+		l.node.Logger.Warn("chronos: the store of backups does not answer; starting without waiting for the backup", "duration", firstAnswerLimit,
+			"advice", "check the backup store and the network to it; if the store is only slow, let one process run until it has written a backup")
+	}
+}
+
+var errNoAnswer = errors.New("the store has answered no call")
 
 // whatToRestore says which backup a new scheduler loads, and how long it waits for the lock.
 func (l *LifeCycle) whatToRestore() restore.Start {

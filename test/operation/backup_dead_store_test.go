@@ -1,0 +1,117 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// distantStore lets each call wait before it reaches a store.
+type distantStore struct {
+	backup.Store
+	delay time.Duration
+}
+
+func (d distantStore) Put(ctx context.Context, name string, r io.Reader) error {
+	if err := pass(ctx, d.delay); err != nil {
+		return err
+	}
+	return d.Store.Put(ctx, name, r)
+}
+
+func (d distantStore) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := pass(ctx, d.delay); err != nil {
+		return nil, err
+	}
+	return d.Store.Open(ctx, name)
+}
+
+func (d distantStore) List(ctx context.Context) ([]string, error) {
+	if err := pass(ctx, d.delay); err != nil {
+		return nil, err
+	}
+	return d.Store.List(ctx)
+}
+
+func (d distantStore) Delete(ctx context.Context, name string) error {
+	if err := pass(ctx, d.delay); err != nil {
+		return err
+	}
+	return d.Store.Delete(ctx, name)
+}
+
+func deadStore() backup.Store { return distantStore{newShelf(), 1000 * time.Hour} }
+
+// storeOfLongUploads answers each call after four seconds, and takes a minute more for a backup.
+func storeOfLongUploads() backup.Store {
+	s := newShelf()
+	s.fail(shelfFaults{upload: time.Minute})
+	return distantStore{s, 4 * time.Second}
+}
+
+// fourthStart kills four processes in a row, and returns the last with the time that its New has taken. A killed process
+// of the test goes on, so each has its own store.
+func fourthStart(r *rig.Node, store func() backup.Store, restore *chronos.RestoreOptions) (last *rig.Node, took time.Duration) {
+	for i := range 4 {
+		began := time.Now()
+		r.Opts.Backups = &chronos.Backups{Store: store(), Restore: restore}
+		r = r.Crash()
+		took = time.Since(began).Truncate(time.Second)
+		if i < 3 && took > 0 {
+			r.T.Errorf("start %d takes %v", i+1, took)
+		}
+	}
+	return r, took
+}
+
+func TestStartGivesUpOnAStoreThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	var book logbook
+	rig.OnDisk(t, chronos.Options{Logger: book.logger("")}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		var waits []time.Duration
+		for _, store := range []func() backup.Store{deadStore, deadStore, storeOfLongUploads} {
+			var took time.Duration
+			r, took = fourthStart(r, store, nil)
+			waits = append(waits, took)
+		}
+		if fmt.Sprint(waits) != "[5s 5s 30s]" { // the store that answers gets the first patience, which has not doubled
+			t.Errorf("the starts take %v", waits)
+		}
+		const gaveUp = "WARN the store of backups does not answer; starting without waiting for the backup duration=5s"
+		wantLines(t, book.about("the store of backups does not answer"), gaveUp, gaveUp)
+		if lines := book.about("processes keep ending"); len(lines) != 1 {
+			t.Errorf("the log blames short lives %d times", len(lines))
+		}
+	})
+}
+
+// A scheduler that has state restores nothing, so the option does not make it depend on the store.
+func TestStartWithStateAndRestoreGivesUpOnAStoreThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		if _, took := fourthStart(r, deadStore, &chronos.RestoreOptions{}); took != 5*time.Second {
+			t.Errorf("the start takes %v", took)
+		}
+	})
+}
+
+func TestRestoreWaitsForAStoreThatAnswersLate(t *testing.T) {
+	t.Parallel()
+	store := newShelf()
+	rig.OnDisk(t, chronos.Options{Backups: &chronos.Backups{Store: store}}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.Stop()
+		r.Opts.Dir = t.TempDir()
+		r.Opts.Backups = &chronos.Backups{Store: distantStore{store, 8 * time.Second}, Restore: &chronos.RestoreOptions{}, CloseTimeout: time.Hour}
+		r.Open()
+		r.MustGet("job")
+	})
+}
