@@ -24,8 +24,9 @@ import (
 )
 
 // Handler runs one attempt of an execution. Its context ends at Job.Timeout, when the execution is canceled or revoked,
-// and when the node stops. context.Cause returns the reason. A nil error is success. [Permanent] and [RetryAfter]
-// control what happens after another error. A panic is a failed attempt.
+// and when the node stops. context.Cause returns the reason. A nil error is success, even after the context has ended, so
+// return ctx.Err() if work is left. [Permanent] and [RetryAfter] control what happens after another error. A panic is a
+// failed attempt.
 //
 // An execution may have several attempts (Job.Delivery, Job.Retry). To make effects safe to repeat, use Execution.ID,
 // which is the same in all of them. To refuse the writes of an outdated attempt, use Execution.FencingToken, which
@@ -174,6 +175,9 @@ func (c *handlerCall) run(h Handler) error {
 	ctx := context.WithValue(c.ctx, handlerCallKey{}, c)
 	c.prepareSteps(ctx)
 	err = h(ctx, x)
+	if err == nil {
+		agent.NoteSuccess(c.ctx, c.attempt)
+	}
 	c.steps.EndWith(err)
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err) // before steps.Result, whose request for a sleep would hide it

@@ -127,7 +127,8 @@ func (s *Scheduler) agentConfig() agent.Config {
 	cfg := agent.Config{
 		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, PayloadMemory: o.PayloadMemory,
 		DrainTimeout: o.DrainTimeout, Logger: s.log,
-		Warn: func(message string, args ...any) { s.eventLog.Say(true, slog.LevelWarn, message, args...) },
+		Warn:     func(message string, args ...any) { s.eventLog.Say(true, slog.LevelWarn, message, args...) },
+		WarnOnce: func(job, message string, args ...any) { s.eventLog.WarnOnce(job, message, args...) },
 		Dispatch: dispatch.Config{
 			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
 			Grace: o.StuckAfter, // how long a canceled handler may take to return

@@ -28,6 +28,8 @@ type Config struct {
 	Logger        *slog.Logger
 	// Warn logs what may concern many attempts at once. It limits the number of lines.
 	Warn func(message string, args ...any)
+	// WarnOnce is Warn for a line that each job gets only once.
+	WarnOnce func(job, message string, args ...any)
 	// Dispatch says how attempts run. The agent adds the functions by which the dispatcher
 	// reports to it.
 	Dispatch dispatch.Config

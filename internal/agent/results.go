@@ -66,7 +66,8 @@ type attemptState struct {
 
 	ownTimeout    time.Duration // see OwnLimitsOf
 	ownAttempts   int32
-	isBeyondEnd   bool // see noteEnd
+	isBeyondEnd   bool       // see noteEnd
+	endedBy       contextEnd // see NoteSuccess; only the result of a success reads it
 	redrivenUnder uint64
 
 	judged  sync.Once
@@ -106,6 +107,7 @@ func (r *results) report(res dispatch.Result) {
 		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned",
 			append(r.attemptAttrs(res), "advice", "pass the handler's context to everything that the handler calls")...)
 	}
+	r.warnIfLateSuccess(res)
 	finish := verdict.finish
 	if finish == nil {
 		finish = finishCommand(job, exec, res, r.a.cfg.Now())

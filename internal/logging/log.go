@@ -64,6 +64,7 @@ type Log struct {
 	failing        map[string]*jobFailures // by job
 	advised        map[string]bool         // jobs about whose triggers the log has warned
 	retries        map[string]plainRetry   // by job
+	warned         map[jobWarning]bool     // see WarnOnce
 	outage         outage
 	bulk           bulk
 }
@@ -73,6 +74,7 @@ func New(cfg Config) *Log {
 	return &Log{
 		cfg: cfg, writer: newWriter(cfg.Logger), missingWatcher: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
 		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{}, advised: map[string]bool{}, retries: map[string]plainRetry{},
+		warned: map[jobWarning]bool{},
 	}
 }
 

@@ -29,8 +29,8 @@ type lineLimit struct {
 
 // write logs a line that stands for count events. Each message may appear linesPerMinuteMax times a
 // minute. Beyond that, or if the output queue is full, the events are only counted for a later "left out"
-// line. All nodes count, but only one writes.
-func (l *Log) write(now time.Time, level slog.Level, message string, count int, args ...any) {
+// line, and write returns false. All nodes count, but only one writes.
+func (l *Log) write(now time.Time, level slog.Level, message string, count int, args ...any) (accepted bool) {
 	limit := l.lineLimits[message]
 	if limit == nil {
 		limit = &lineLimit{minuteStart: now, level: level}
@@ -41,7 +41,7 @@ func (l *Log) write(now time.Time, level slog.Level, message string, count int, 
 		limit.lines = 0
 	}
 	limit.lines++
-	accepted := limit.lines <= linesPerMinuteMax
+	accepted = limit.lines <= linesPerMinuteMax
 	if accepted && l.thisNodeWrites {
 		accepted = l.writer.add(record(now, level, message, args))
 	}
@@ -49,6 +49,7 @@ func (l *Log) write(now time.Time, level slog.Level, message string, count int, 
 		limit.leftOut += count
 		l.scheduleSummaries(limit.minuteStart.Add(time.Minute))
 	}
+	return accepted
 }
 
 func record(now time.Time, level slog.Level, message string, args []any) slog.Record {
