@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -41,7 +42,8 @@ type PauseOptions struct {
 	// in force. If no process runs then, Job.Misfire decides about the due times since the end.
 	//
 	// The newest call counts: it gives a paused job another end, or without Until takes the end away. If the
-	// job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume.
+	// job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume. The log warns if the end
+	// lifts somebody else's pause, such as an operator's. Use WithActor to show that the pause is your own.
 	Until time.Time
 	// HoldAll lets no attempt of the job start: plain triggers, backfills and retries wait, too. Running attempts
 	// continue. Trigger still accepts work, and the overlap policy skips no held item. The hold lasts until the pause
@@ -62,8 +64,37 @@ func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invali
 	if err != nil {
 		return err
 	}
-	_, err = c.Commit(ctx, commit.Fixed(o.needs(), o.command(id)))
+	change := commit.Fixed(o.needs(), o.command(id))
+	var before *store.Schedule
+	if !o.Until.IsZero() { // the log names the pause that this one replaces, which another node may just have stored
+		if err := c.MakeCurrent(ctx); err != nil {
+			return err
+		}
+		change.Job = id
+		change.Command = func(old planner.StoredJob) (*raftfsm.Command, error) {
+			before = old.State
+			return o.command(id), nil
+		}
+	}
+	out, err := c.Commit(ctx, change)
+	s.notePause(pauserOf(ctx, c), before, out)
 	return err
+}
+
+func pauserOf(ctx context.Context, c *commit.Call) logging.Pauser {
+	return logging.Pauser{Actor: c.Actor, InHandler: ctx.Value(handlerCallKey{}) != nil, ByRequest: c.Scope.Bounds != nil}
+}
+
+// notePause tells the log of a pause that has been committed, and ignores other outcomes. Only a pause with an end needs
+// the state before it.
+func (s *Scheduler) notePause(by logging.Pauser, before *store.Schedule, out commit.Outcome) {
+	switch pause := out.Cmd.GetPause(); {
+	case pause == nil || out.Err != nil:
+	case pause.Until == 0:
+		s.eventLog.NotePauseWithoutEnd(pause.Job, by, out.Res.Changed, s.now())
+	case out.Res.Changed:
+		s.eventLog.NotePauseWithEnd(pause.Job, by, before, timeFrom(pause.Until))
+	}
 }
 
 // check refuses options that are too long or not valid.
@@ -277,6 +308,7 @@ func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string,
 
 // commitPaused pauses or resumes jobs that were read, and returns how many were in the other state before.
 func (s *Scheduler) commitPaused(ctx context.Context, c *commit.Call, p pauseChange, ids []string, read []planner.StoredJob) (n int, err error) {
+	by := pauserOf(ctx, c)
 	err = c.CommitEach(ctx, commit.Changes{
 		Count:   len(ids),
 		Read:    read,
@@ -284,6 +316,7 @@ func (s *Scheduler) commitPaused(ctx context.Context, c *commit.Call, p pauseCha
 		Job:     func(i int) string { return ids[i] },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return p.command(ids[i], old) },
 		Done: func(i int, o commit.Outcome) error {
+			s.notePause(by, read[i].State, o)
 			switch {
 			case errors.Is(o.Err, ErrNotFound): // deleted meanwhile
 			case o.Err != nil:

@@ -33,7 +33,7 @@ type Scope struct {
 	// Request makes Put, DeleteWith, Trigger and TriggerAll take effect once for all copies of a request. The bulk calls
 	// leave items that are newer than it.
 	Request *Request
-	// Bounds limit the memory of calls.
+	// Bounds limit the memory of calls. Each request to the HTTP API has them, by which the log tells its pauses from the program's.
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.
 	Passed *PassedEntries

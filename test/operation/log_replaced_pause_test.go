@@ -1,0 +1,131 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+const replacedPause = "a pause with an end has replaced a pause without one"
+
+func forAnHour() chronos.PauseOptions { return chronos.PauseOptions{Until: time.Now().Add(time.Hour)} }
+
+// wantReplacedPauses compares the jobs and the actors of the pauses that the log reports as replaced.
+func wantReplacedPauses(t *testing.T, book *logbook, want ...string) {
+	t.Helper()
+	var got []string
+	for _, line := range book.about(replacedPause) {
+		got = append(got, fmt.Sprint(line.fields["job"], " of ", line.fields["paused_by"]))
+	}
+	rig.WantSame(t, "replaced pauses", got, want)
+}
+
+func TestLogWarnsOfAReplacedPause(t *testing.T) {
+	t.Parallel()
+	type step func(*rig.Node)
+	stop := func(actor string) step {
+		return func(r *rig.Node) { r.Must(r.Pause(chronos.WithActor(r.Ctx, actor), "job", "")) }
+	}
+	wait := func(actor string) step {
+		return func(r *rig.Node) { r.Must(r.PauseWith(chronos.WithActor(r.Ctx, actor), "job", forAnHour())) }
+	}
+	stopAll := func(r *rig.Node) {
+		_, err := r.PauseAll(r.Ctx, nil, "")
+		r.Must(err)
+	}
+	waitAll := func(r *rig.Node) {
+		_, err := r.PauseAllWith(r.Ctx, nil, forAnHour())
+		r.Must(err)
+	}
+	run := func(payload string) step {
+		return func(r *rig.Node) {
+			r.MustTrigger("job", chronos.TriggerRequest{Payload: []byte(payload)})
+			time.Sleep(time.Second)
+		}
+	}
+	deprecated := func(r *rig.Node) { r.Must(r.PauseUntil(r.Ctx, "job", forAnHour().Until, "")) } //nolint:staticcheck // programs still call it
+	refused := func(r *rig.Node) {
+		ctx, cancel := context.WithCancel(r.Ctx)
+		cancel()
+		rig.WantError(r.T, r.PauseWith(ctx, "job", forAnHour()), context.Canceled)
+		rig.WantError(r.T, r.PauseWith(r.Ctx, "job", chronos.PauseOptions{Until: rig.Epoch}), chronos.ErrInvalid)
+	}
+	advice := func(r *rig.Node) {
+		if !r.MustGet("job").State.Paused {
+			wait("")(r)
+		}
+	}
+	resume := func(r *rig.Node) { r.Must(r.Resume(r.Ctx, "job")) }
+	restart := func(r *rig.Node) { r.StopFor(time.Second) }
+
+	for name, c := range map[string]struct {
+		steps []step
+		whose string // "" if there is no warning
+	}{
+		"a handler replaces an operator's":    {[]step{stop("ada"), run("429")}, "ada"},
+		"a handler replaces a nameless one":   {[]step{stop(""), run("429")}, "(no actor)"},
+		"another actor":                       {[]step{stop("ada"), wait("bob")}, "ada"},
+		"an actor replaces a nameless one":    {[]step{stop(""), wait("bob")}, "(no actor)"},
+		"a nameless one of another process":   {[]step{stop(""), restart, wait("")}, "(no actor)"},
+		"an operator has joined a pause":      {[]step{stop(""), stop("ada"), wait("")}, "(no actor)"},
+		"PauseUntil":                          {[]step{stop("ada"), deprecated}, "ada"},
+		"PauseAllWith":                        {[]step{stop("ada"), waitAll}, "ada"},
+		"the pause after a failure":           {[]step{run("fail"), wait("")}, "chronos"},
+		"twice":                               {[]step{stop("ada"), wait(""), stop("bob"), wait("")}, "ada"},
+		"the same actor":                      {[]step{stop("ada"), restart, wait("ada")}, ""},
+		"the program's own":                   {[]step{stop(""), stop(""), wait("")}, ""},
+		"the program's own, of all jobs":      {[]step{stopAll, waitAll}, ""},
+		"no pause":                            {[]step{run("429"), run("429")}, ""},
+		"a pause that had an end":             {[]step{wait("ada"), run("429")}, ""},
+		"a pause that is over":                {[]step{stop("ada"), resume, run("429")}, ""},
+		"a pause without an end replaces one": {[]step{wait("ada"), stop("bob"), stop("")}, ""},
+		"the advice":                          {[]step{stop("ada"), advice}, ""},
+		"a call that fails":                   {[]step{stop("ada"), refused}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var book logbook
+			rig.OnDisk(t, chronos.Options{Logger: book.logger("")}, func(r *rig.Node) {
+				r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+					if string(x.Payload) == "fail" {
+						return rig.ErrBoom
+					}
+					return r.PauseWith(ctx, x.Job, forAnHour())
+				})
+				r.MustPut(chronos.Job{PauseOnFailure: true})
+				r.Start()
+				for _, step := range c.steps {
+					step(r)
+				}
+				if c.whose == "" {
+					wantReplacedPauses(t, &book)
+					return
+				}
+				wantReplacedPauses(t, &book, "job of "+c.whose)
+				if r.MustGet("job").State.PausedUntil.IsZero() {
+					t.Error("the newest call does not count")
+				}
+			})
+		})
+	}
+}
+
+// A follower may not have applied the operator's pause when the call begins.
+func TestFollowerWarnsOfAReplacedPause(t *testing.T) {
+	t.Parallel()
+	var book logbook
+	rig.WithNodes(t, clusterWithLogbook(&book), func(t *testing.T, c *rig.Cluster) {
+		c.MustPut(chronos.Job{ID: "job", Handler: "h"})
+		follower := c.Follower()
+		until := rig.At("01:00:00")
+		rig.WantError(t, c.Nodes[follower].PauseWith(t.Context(), "job", chronos.PauseOptions{Until: until}), nil)
+		rig.WantError(t, c.LeaderNode().Pause(chronos.WithActor(t.Context(), "ada"), "job", "it charges twice"), nil)
+		rig.WantError(t, c.Nodes[follower].PauseWith(chronos.WithActor(t.Context(), "bob"), "job", chronos.PauseOptions{Until: until}), nil)
+		time.Sleep(2 * time.Second)
+		wantLines(t, book.about(replacedPause), "WARN "+replacedPause+
+			"; the job will resume by itself actor=bob job=job pause_note=it charges twice paused_by=ada until=2000-01-01 01:00:00 +0000 UTC")
+	})
+}
