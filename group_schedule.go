@@ -194,7 +194,7 @@ func (j *TypedJob[T]) typed(stored GroupSchedule[[]byte], err error) (GroupSched
 }
 
 func (s *Scheduler) schedulesOf(job string) groupschedules.OfJob {
-	return groupschedules.OfJob{Job: job, Log: s.commits, Schedules: &s.schedules}
+	return groupschedules.OfJob{Job: job, Log: s.commits, Schedules: &s.schedules, WarnOnce: s.eventLog.WarnOnce}
 }
 
 // reschedule is bridge.Bridge.Reschedule.

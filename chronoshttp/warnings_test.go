@@ -51,3 +51,26 @@ func TestLogTellsNamelessRequestsFromTheProgram(t *testing.T) {
 		equal(t, name, strings.Count(log, "has replaced a pause without one"), c.warnings)
 	}
 }
+
+func TestLogWarnsOfARequestForAPayloadBeyondMaxRuns(t *testing.T) {
+	const hourly = "0 * * * *"
+	second := "invoice 2"
+	for name, c := range map[string]struct {
+		path     string
+		body     any
+		warnings int
+	}{
+		"schedule":                      {":schedule", scheduleGroupJSON{Group: "ann", Schedule: hourly, Payload: &second}, 1},
+		"reschedule":                    {":reschedule", rescheduleJSON{Group: "ann", Schedule: hourly, Payload: &second}, 1},
+		"reschedule, keeping a payload": {":reschedule", rescheduleJSON{Group: "ann", Schedule: hourly}, 0},
+	} {
+		log := logOf(t, func(n *testrig.Node, r *rig) {
+			n.MustPut(chronos.Job{ID: "digest", MaxRuns: 1})
+			r.schedule("ann", hourly, "invoice 1")
+			n.AdvanceTo("01:30:00")
+			r.call("POST", digestPath+c.path, c.body).want(http.StatusOK)
+		})
+		equal(t, name, strings.Count(log, "has used up MaxRuns"), c.warnings)
+		equal(t, "the log has the payload", strings.Contains(log, second), false)
+	}
+}

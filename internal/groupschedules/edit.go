@@ -21,6 +21,7 @@ func (o OfJob) Edit(ctx context.Context, c *commit.Call, group string, request f
 	if err := c.MakeCurrent(ctx); err != nil {
 		return "", err
 	}
+	o = o.followingUsedUpRuns()
 	command := func(planner.StoredJob) (cmd *raftfsm.Command, err error) {
 		if old, err = o.textOf(group); err != nil {
 			return nil, err
@@ -38,7 +39,8 @@ func (o OfJob) Edit(ctx context.Context, c *commit.Call, group string, request f
 	}
 	for {
 		// The change needs no feature level, because a stored schedule has raised it already.
-		if _, err := c.Commit(ctx, commit.Change{Command: command}); !errors.Is(err, errEditedSince) {
+		if out, err := c.Commit(ctx, commit.Change{Command: command}); !errors.Is(err, errEditedSince) {
+			o.warnIfRunsUsedUp(out)
 			return old, err
 		}
 	}

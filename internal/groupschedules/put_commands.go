@@ -65,10 +65,14 @@ func (o OfJob) putCommand(series *planner.SeriesReader, req Request) (*raftfsm.C
 	if err != nil {
 		return nil, err
 	}
-	if s.Record.GetTiming().GetSchedule() == req.Timing.Schedule && !s.Retired() {
+	keepsTimes := s.Record.GetTiming().GetSchedule() == req.Timing.Schedule
+	if keepsTimes && !s.Retired() {
 		if old, err := payloadOf(series.Reader, s); err != nil || bytes.Equal(old, req.Payload) {
 			return nil, err
 		}
+	}
+	if err := o.usedUp.noteCommand(series.Reader, s, keepsTimes); err != nil {
+		return nil, err
 	}
 	body, err := s.Edit(series.Reader, o.Schedules, req.Timing, now)
 	if err != nil {

@@ -18,6 +18,10 @@ type OfJob struct {
 	Job       string
 	Log       *commit.Log
 	Schedules *schedule.Cache
+	// WarnOnce logs a warning, unless the job has had it. Only PutAll and Edit need it.
+	WarnOnce func(job, message string, args ...any)
+
+	usedUp *usedUpRuns
 }
 
 // A Request is a valid schedule that a group is to have.
@@ -36,6 +40,7 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 	if count > 1 && c.Actor != "" { // or each group would be a notable change of its own
 		c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_SCHEDULED, Selection: "a list of groups", Note: c.Note}
 	}
+	o = o.followingUsedUpRuns()
 	commands := putCommands{of: o, count: count, request: request}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count: count,
@@ -48,6 +53,7 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 			return commands.take(i)
 		},
 		Done: func(i int, out commit.Outcome) error {
+			o.warnIfRunsUsedUp(out)
 			if out.Err != nil {
 				return explain(i, out.Err)
 			}
