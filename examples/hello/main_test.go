@@ -3,15 +3,20 @@ package main
 import (
 	"bytes"
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
 // TestShow runs the example twice on one directory, five minutes of virtual time apart.
 func TestShow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		watchLog(t)
 		dir := t.TempDir()
 		first := watched(t, dir)
 		contains(t, first,
@@ -43,6 +48,7 @@ func TestShow(t *testing.T) {
 
 func TestShowEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		watchLog(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(3*time.Second, cancel)
 		var out bytes.Buffer
@@ -55,6 +61,42 @@ func TestShowEndsEarly(t *testing.T) {
 		}
 		contains(t, out.String(), "The history, newest first")
 	})
+}
+
+// This is the control of watchLog. The tour's jobs cause no warning, so a misplaced directory has to.
+func TestWatchLogSeesWarnings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := watchLog(t)
+		dir := t.TempDir()
+		watched(t, dir)
+		watched(t, filepath.Join(dir, "chronos"))
+		contains(t, log(), "level=WARN")
+	})
+}
+
+// watchLog returns a function that reads the tour's log. The test fails if that log warns of a likely mistake.
+func watchLog(t *testing.T) (read func() string) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	read = func() string {
+		log, err := os.ReadFile(file.Name())
+		if err != nil {
+			t.Error(err)
+		}
+		return string(log)
+	}
+	stderr := os.Stderr
+	os.Stderr = file
+	t.Cleanup(func() {
+		os.Stderr = stderr
+		file.Close()
+		for _, line := range troubles.TrapsIn(read()) {
+			t.Error(line)
+		}
+	})
+	return read
 }
 
 func watched(t *testing.T, dir string) string {

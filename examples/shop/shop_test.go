@@ -22,9 +22,16 @@ import (
 	"github.com/chronos-go/chronos/chronostest"
 )
 
+// TestMain also fails if Chronos has warned of a mistake of the shop in any test.
 func TestMain(m *testing.M) {
-	slog.SetDefault(slog.New(slog.DiscardHandler))
-	os.Exit(m.Run())
+	var noticed mistakes
+	slog.SetDefault(noticed.logger())
+	code := m.Run()
+	if lines := noticed.all(); len(lines) > 0 {
+		fmt.Print("FAIL: Chronos warns of mistakes:\n", strings.Join(lines, ""))
+		code = 1
+	}
+	os.Exit(code)
 }
 
 const day = 24 * time.Hour
@@ -57,7 +64,12 @@ func newTestShop(t *testing.T, adjust func(string, *chronos.Options)) *testShop 
 }
 
 func (s *testShop) start(adjust func(string, *chronos.Options)) {
-	s.kit = chronostest.New(s.T, chronostest.Options{Define: s.defineJobs, Adjust: adjust})
+	s.kit = chronostest.New(s.T, chronostest.Options{Define: s.defineJobs, Adjust: func(node string, o *chronos.Options) {
+		o.Logger = slog.Default()
+		if adjust != nil {
+			adjust(node, o)
+		}
+	}})
 }
 
 // serve makes a request, and does not run the relay.

@@ -68,7 +68,23 @@ func TestHealthyServices(t *testing.T) {
 			if strings.Contains(log.String(), " code=") {
 				t.Errorf("the log has a finding:\n%s", log)
 			}
+			for _, line := range troubles.TrapsIn(log.String()) {
+				t.Error(line)
+			}
 		})
+	}
+}
+
+// This is the control of the tests that find no trap in a log.
+func TestEachTrapIsInTheLog(t *testing.T) {
+	t.Parallel()
+	for _, trap := range troubles.Traps {
+		log, opts := withLog()
+		troubles.Play(t, opts, trap.Cause)
+		lines := troubles.TrapsIn(log.String())
+		if len(lines) != 1 || !strings.Contains(lines[0], trap.Warning) || strings.Contains(log.String(), troubles.Payload) {
+			t.Errorf("%s: the log is:\n%s", trap.Warning, log)
+		}
 	}
 }
 

@@ -31,10 +31,24 @@ func TestFirstSet(t *testing.T)  { judge(t, firstHealthy, firstIncidents) }
 func TestSecondSet(t *testing.T) { judge(t, secondHealthy, secondIncidents) }
 func TestThirdSet(t *testing.T)  { judge(t, thirdHealthy, thirdIncidents) }
 
+// This is the control of judge's look at the log.
+func TestTrapsAreSeen(t *testing.T) {
+	for _, trap := range troubles.Traps {
+		if c := watch(t, situation{stage: func(s *service) { trap.Cause(s.Service) }}); len(c.traps) != 1 {
+			t.Errorf("%s: the lines are %q", trap.Warning, c.traps)
+		}
+	}
+}
+
 func judge(t *testing.T, healthy, incidents []situation) {
 	for i, one := range slices.Concat(healthy, incidents) {
 		t.Run(one.name, func(t *testing.T) {
-			miss := watch(t, one).miss(one, i < len(healthy))
+			isHealthy := i < len(healthy)
+			c := watch(t, one)
+			if isHealthy && len(c.traps) > 0 {
+				t.Error("the log warns of traps:", c.traps)
+			}
+			miss := c.miss(one, isHealthy)
 			if miss != "" && miss != knownMisses[one.name] {
 				t.Error("it", miss)
 			} else if miss != "" {
@@ -73,6 +87,7 @@ type course struct {
 	minutes map[troubles.Urgency]int // by the color of the most urgent finding
 	pages   bool
 	last    []bridge.Finding
+	traps   []string // the lines of the log that warn of one
 }
 
 // watch plays a situation. It logs an example of each finding, and when the first page turns red and back.
@@ -80,7 +95,7 @@ func watch(t *testing.T, one situation) course {
 	c := course{minutes: map[troubles.Urgency]int{}}
 	examples := map[string]string{}
 	var turns []time.Duration
-	play(t, one, func(s *service) {
+	c.traps = play(t, one, func(s *service) {
 		for range one.lasts / minute {
 			s.Pass(minute)
 			if s.isDown.Load() {

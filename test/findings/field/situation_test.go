@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -54,10 +55,12 @@ type service struct {
 	actors      sync.WaitGroup
 }
 
-// play stages a situation, calls then, and ends the situation's goroutines.
-func play(t *testing.T, one situation, then func(*service)) {
+// play stages a situation, calls then, and ends the situation's goroutines. It returns the log's warnings of traps.
+func play(t *testing.T, one situation, then func(*service)) (traps []string) {
 	t.Helper()
-	troubles.Play(t, chronos.Options{}, func(base *troubles.Service) {
+	var log rig.SafeBuffer
+	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	troubles.Play(t, chronos.Options{Logger: logger}, func(base *troubles.Service) {
 		life, end := context.WithCancel(base.Ctx)
 		cause, mend := context.WithCancel(base.Ctx)
 		s := &service{Service: base, mend: mend, cause: cause, life: life}
@@ -67,6 +70,7 @@ func play(t *testing.T, one situation, then func(*service)) {
 		one.stage(s)
 		then(s)
 	})
+	return troubles.TrapsIn(log.String())
 }
 
 // define puts a job with the defaults of chronos.Define.

@@ -1,0 +1,51 @@
+package troubles
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// A Trap is a likely mistake of a program. It causes no finding, only a warning in the log.
+type Trap struct {
+	Warning string // the beginning of the message
+	Cause   func(*Service)
+}
+
+// Traps lists them all. No healthy service may get one of their warnings.
+var Traps = []Trap{
+	{"chronos: handler returned nil after its context ended", func(s *Service) {
+		s.define(chronos.Job{ID: "convert", Timeout: time.Second}, func(ctx context.Context, _ chronos.Execution) error {
+			<-ctx.Done()
+			return nil
+		})
+		s.enqueue("convert", 1, chronos.TriggerRequest{})
+		s.Pass(time.Minute)
+	}},
+	{"chronos: a pause with an end has replaced a pause without one", func(s *Service) {
+		s.MustPut(chronos.Job{ID: "sync"})
+		s.Must(s.Pause(chronos.WithActor(s.Ctx, "support"), "sync", ""))
+		s.Must(s.PauseWith(s.Ctx, "sync", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
+		s.Pass(time.Minute)
+	}},
+	{"chronos: Schedule has changed only the payload of a group that has used up MaxRuns", func(s *Service) {
+		s.define(chronos.Job{ID: "remind", MaxRuns: 1}, func(context.Context, chronos.Execution) error { return nil })
+		for _, invoice := range []string{"1", "2"} {
+			s.must(s.Schedule(s.Ctx, "remind", "acme", chronos.Every(time.Minute), []byte(Payload+invoice)))
+			s.Pass(2 * time.Minute)
+		}
+	}},
+}
+
+// TrapsIn returns the lines of a log that warn of a trap.
+func TrapsIn(log string) (lines []string) {
+	for line := range strings.Lines(log) {
+		if slices.ContainsFunc(Traps, func(trap Trap) bool { return strings.Contains(line, trap.Warning) }) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
