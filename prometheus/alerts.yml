@@ -5,9 +5,8 @@
 # ChronosMissed also fire for a harmless burst, rate limit, pause or restart, and the rules about
 # failures also fire for failures that you expect. Remove the rules that report what is normal for you.
 #
-# Adjust the numbers to your jobs, and read the advice in alerts-basic.yml. Each node reports the
-# metrics of the whole cluster: if you have several clusters, add the label that tells them apart
-# to each "by" and "on", and to the aggregations without one.
+# Adjust the numbers to your jobs, and read the advice in alerts-basic.yml, also on namespaces and
+# several clusters.
 #
 # Processes restart, change their names, and miss scrapes. Two patterns allow for that:
 # - "x or last_over_time(x[4m])" keeps the last value during a gap. Without it, each gap resolves
@@ -17,63 +16,66 @@
 #   the whole counter if that value is absent, or is of an earlier process. The series of a handler
 #   begin with its first attempt, so one that a scraped process lacks is of an earlier process.
 #
-# A fault raises an alert for each kind of work, never one for each job. "by kind or on () in all"
+# A fault raises an alert for each kind of work, never one for each job. "by kind or on (namespace) in all"
 # falls back on one alert without a kind, if no series of a kind shows the fault.
 groups:
   - name: chronos
     rules:
       - alert: ChronosFinding # the verdict of the dashboard and of chronos status
         expr: |
-          sum by (kind, severity) (
+          sum by (namespace, kind, severity) (
             (
               # Fresh samples come first, because the last one that a stopping process has pushed would count for 5 minutes.
               (
-                max by (kind, code, severity) (last_over_time(chronos_kind_findings[2m]))
-                or on (code, severity) max by (kind, code, severity) (last_over_time(chronos_kind_findings[5m]))
+                max by (namespace, kind, code, severity) (last_over_time(chronos_kind_findings[2m]))
+                or on (namespace, code, severity) max by (namespace, kind, code, severity) (last_over_time(chronos_kind_findings[5m]))
               ) > 0
               # Kinds that wait for the same slots share one finding, which names them in turns.
-              or max by (kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
+              or max by (namespace, kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
               # A node of an older release reports no kinds. After its upgrade, its page lasts until that of a kind fires.
-              or on (code, severity) max by (code, severity) (last_over_time(chronos_findings[5m]))
-              or max by (code, severity) (last_over_time(chronos_findings{severity="critical"}[5m]))
-                and on () ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind=""}
-                unless on () ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind!=""}
-            ) and on (code, severity)
-              (max by (code, severity) (last_over_time(chronos_findings[2m])) or max by (code, severity) (last_over_time(chronos_findings[5m]))) > 0
+              or on (namespace, code, severity) max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))
+              or max by (namespace, code, severity) (last_over_time(chronos_findings{severity="critical"}[5m]))
+                and on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind=""}
+                unless on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind!=""}
+            ) and on (namespace, code, severity)
+              (max by (namespace, code, severity) (last_over_time(chronos_findings[2m])) or max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))) > 0
             # The entries of the list raise no alert.
-            unless max by (kind, code, severity) (last_over_time(chronos_kind_findings{severity="warning"}[5m]))
-              <= on (kind, code) group_left () max by (kind, code) (last_over_time(chronos_kind_findings_on_list[5m]))
+            unless max by (namespace, kind, code, severity) (last_over_time(chronos_kind_findings{severity="warning"}[5m]))
+              <= on (namespace, kind, code) group_left () max by (namespace, kind, code) (last_over_time(chronos_kind_findings_on_list[5m]))
           )
           # An incident has calmer moments. So a page lasts until its kind has had no alarm for an hour, or no finding for
           # 10 minutes. A backlog shrinks between two batches, so its page lasts until it is worked off, or for a day.
-          or max by (kind, severity) (
+          or max by (namespace, kind, severity) (
             max_over_time(chronos_kind_findings{severity="critical", kind!=""}[1h]) > 0
-              and on (kind) max_over_time(chronos_kind_findings[10m]) > 0
+              and on (namespace, kind) max_over_time(chronos_kind_findings[10m]) > 0
             or max_over_time(chronos_kind_findings{severity="critical", code=~"capacity|concurrency-key|memory|group-behind|behind"}[1d]) > 0
-              and on (kind, code) max_over_time(chronos_kind_findings[10m]) > 0
-          ) and on (kind) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page"}
+              and on (namespace, kind, code) max_over_time(chronos_kind_findings[10m]) > 0
+          ) and on (namespace, kind) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page"}
         for: 5m
         labels: {severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#start-here
           summary: >-
             {{ with $labels.kind }}Work of kind {{ . }}{{ else }}Chronos{{ end }} needs attention
-            {{- range printf "group by (code) (chronos_kind_findings{kind=%q, severity=%q} > 0)" $labels.kind $labels.severity | query | sortByLabel "code" }} ({{ .Labels.code }}){{ end }}:
+            {{- range printf "group by (code) (chronos_kind_findings{namespace=%q, kind=%q, severity=%q} > 0)" $labels.namespace $labels.kind $labels.severity | query | sortByLabel "code" }} ({{ .Labels.code }}){{ end }}:
             chronos status says what to do
       - alert: ChronosDown
         expr: |
           up{job="chronos"} == 0 # under this name, a target counts even if it has never answered
-          or up == 0 and on (job, instance) last_over_time(chronos_ready[1d])
+          or up == 0 and on (namespace, job, instance) last_over_time(chronos_ready[1d])
           # All instances are down, and none keeps its name for 5 minutes.
-          or max by (job) (up{job="chronos"}) == 0 unless on () (up{job="chronos"} == 0 and up{job="chronos"} offset 5m == 0)
+          or max by (namespace, job) (up{job="chronos"}) == 0 unless on (namespace) (up{job="chronos"} == 0 and up{job="chronos"} offset 5m == 0)
           # A Pushgateway keeps the metrics of a node that is gone.
-          or time() - push_time_seconds > 300 and on (job, instance) chronos_ready
+          or time() - push_time_seconds > 300 and on (namespace, job, instance) chronos_ready
           # Pushed metrics have no "up", and a deployment may replace each name. A cluster knows whether it misses a
           # node. Without a cluster, the job must have as many nodes as usual.
-          or group by (job) (last_over_time(chronos_ready[1h])) unless on (job) up unless on (job) (
-            max by (job) (chronos_members_down)
-            or quantile_over_time(0.5, count by (job) (chronos_ready)[2h:1m]) - count by (job) (chronos_ready)
+          or group by (namespace, job) (last_over_time(chronos_ready[1h])) unless on (namespace, job) up unless on (namespace, job) (
+            max by (namespace, job) (chronos_members_down)
+            or quantile_over_time(0.5, count by (namespace, job) (chronos_ready)[2h:1m]) - count by (namespace, job) (chronos_ready)
           ) < 1
+          # No target is left. absent() knows no namespace, so for a day the last samples supply it.
+          or on (namespace) group by (namespace, job) (last_over_time(up{job="chronos"}[1d]))
+            unless on (namespace) (up{job="chronos"} or chronos_ready)
           or on () (absent(up{job="chronos"}) unless on () chronos_ready)
         for: 5m
         labels: {severity: page}
@@ -93,10 +95,10 @@ groups:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes: read its log, and chronos changes --kind deployed"
       - alert: ChronosJobOverdue
         expr: |
-          (max by (kind) (chronos_kind_overdue_jobs) or max by (kind) (last_over_time(chronos_kind_overdue_jobs[4m]))) > 0
-          and on () (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
-          or on () (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
-          unless on () max(min_over_time(chronos_jobs_overdue[2m])) == 0 # the series of kinds are a scrape behind
+          (max by (namespace, kind) (chronos_kind_overdue_jobs) or max by (namespace, kind) (last_over_time(chronos_kind_overdue_jobs[4m]))) > 0
+          and on (namespace) (max by (namespace) (chronos_jobs_overdue) or max by (namespace) (last_over_time(chronos_jobs_overdue[4m]))) > 0
+          or on (namespace) (max by (namespace) (chronos_jobs_overdue) or max by (namespace) (last_over_time(chronos_jobs_overdue[4m]))) > 0
+          unless on (namespace) max by (namespace) (min_over_time(chronos_jobs_overdue[2m])) == 0 # the series of kinds are a scrape behind
         labels: {severity: page}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-job-has-failed
@@ -104,8 +106,8 @@ groups:
       - alert: ChronosJobFailing # lower the number for daily jobs
         expr: |
           (
-            max by (kind) (chronos_kind_failures_in_a_row) or max by (kind) (last_over_time(chronos_kind_failures_in_a_row[4m]))
-            or on () (max(chronos_job_failures_in_a_row) or max(last_over_time(chronos_job_failures_in_a_row[4m])))
+            max by (namespace, kind) (chronos_kind_failures_in_a_row) or max by (namespace, kind) (last_over_time(chronos_kind_failures_in_a_row[4m]))
+            or on (namespace) (max by (namespace) (chronos_job_failures_in_a_row) or max by (namespace) (last_over_time(chronos_job_failures_in_a_row[4m])))
           ) >= 3
         labels: {severity: ticket}
         annotations:
@@ -113,8 +115,8 @@ groups:
           summary: "a job{{ with $labels.kind }} of kind {{ . }}{{ end }} has failed {{ $value }} times in a row: chronos jobs --failing"
       - alert: ChronosItemsFailed # until they are redriven, dismissed, or 24 hours old
         expr: |
-          (max by (kind) (chronos_kind_unrepaired_failures) or max by (kind) (last_over_time(chronos_kind_unrepaired_failures[4m]))) > 0
-          or on () (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0
+          (max by (namespace, kind) (chronos_kind_unrepaired_failures) or max by (namespace, kind) (last_over_time(chronos_kind_unrepaired_failures[4m]))) > 0
+          or on (namespace) (max by (namespace) (chronos_unrepaired_failures) or max by (namespace) (last_over_time(chronos_unrepaired_failures[4m]))) > 0
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items
@@ -124,20 +126,20 @@ groups:
           # In 15 minutes, a handler's failed attempts outnumber its successes by more than 10.
           # The 10 keeps the retries of a single item from raising it.
           label_replace(
-            sum by (handler) (
+            sum by (namespace, handler) (
               last_over_time(chronos_attempts_total{status=~"failed|timed_out"}[15m]) - (
                 last_over_time(chronos_attempts_total{status=~"failed|timed_out"}[1h] offset 15m)
-                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+                unless on (namespace, job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
               ) >= 0
               or chronos_attempts_total{status=~"failed|timed_out"}
-              or last_over_time(chronos_attempts_total{status=~"failed|timed_out"}[4m]) and on (job, instance) up == 0
-            ) / (10 + sum by (handler) (
+              or last_over_time(chronos_attempts_total{status=~"failed|timed_out"}[4m]) and on (namespace, job, instance) up == 0
+            ) / (10 + sum by (namespace, handler) (
               last_over_time(chronos_attempts_total{status=~"failed|timed_out|succeeded"}[15m]) - (
                 last_over_time(chronos_attempts_total{status=~"failed|timed_out|succeeded"}[1h] offset 15m)
-                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+                unless on (namespace, job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
               ) >= 0
               or chronos_attempts_total{status=~"failed|timed_out|succeeded"}
-              or last_over_time(chronos_attempts_total{status=~"failed|timed_out|succeeded"}[4m]) and on (job, instance) up == 0
+              or last_over_time(chronos_attempts_total{status=~"failed|timed_out|succeeded"}[4m]) and on (namespace, job, instance) up == 0
             )) > 0.5,
             "kind", "$1", "handler", "(.*)"
           )
@@ -149,22 +151,22 @@ groups:
       - alert: ChronosLate
         expr: |
           # The histogram has all webhooks as one handler. From feature level 6 on, their hosts take its place.
-          label_replace(max by (kind) (last_over_time(chronos_kind_lateness_p99_seconds{kind=~"webhook:.*"}[4m])) > 10, "handler", "webhook", "", "")
-          or on (handler) label_replace(
-            1 - sum by (handler) (
+          label_replace(max by (namespace, kind) (last_over_time(chronos_kind_lateness_p99_seconds{kind=~"webhook:.*"}[4m])) > 10, "handler", "webhook", "", "")
+          or on (namespace, handler) label_replace(
+            1 - sum by (namespace, handler) (
               last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]) - (
                 last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[1h] offset 15m)
-                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+                unless on (namespace, job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
               ) >= 0
               or chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}
-              or last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[4m]) and on (job, instance) up == 0
-            ) / sum by (handler) (
+              or last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[4m]) and on (namespace, job, instance) up == 0
+            ) / sum by (namespace, handler) (
               last_over_time(chronos_attempt_lateness_seconds_count[15m]) - (
                 last_over_time(chronos_attempt_lateness_seconds_count[1h] offset 15m)
-                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+                unless on (namespace, job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
               ) >= 0
               or chronos_attempt_lateness_seconds_count
-              or last_over_time(chronos_attempt_lateness_seconds_count[4m]) and on (job, instance) up == 0
+              or last_over_time(chronos_attempt_lateness_seconds_count[4m]) and on (namespace, job, instance) up == 0
             ) > 0.01,
             "kind", "$1", "handler", "(.*)"
           )
@@ -177,11 +179,11 @@ groups:
             {{- else }}1% of attempts of kind {{ $labels.kind }} begin more than {{ $value | humanizeDuration }} late{{ end }}
       - alert: ChronosMissed # because of an outage, a deadline or a missing node
         expr: |
-          max(sum by (instance) (
+          max by (namespace) (sum by (namespace, instance) (
             (
               last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m]) - (
                 last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[1d] offset 15m)
-                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+                unless on (namespace, job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
               ) >= 0
               or last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m])
             ) > 0
@@ -194,15 +196,15 @@ groups:
       - alert: ChronosQueueOld # not for what a person has paused
         expr: |
           (
-            max by (kind, waiting) (chronos_kind_backlog_age_seconds{waiting!="paused"})
-            or max by (kind, waiting) (last_over_time(chronos_kind_backlog_age_seconds{waiting!="paused"}[4m]))
+            max by (namespace, kind, waiting) (chronos_kind_backlog_age_seconds{waiting!="paused"})
+            or max by (namespace, kind, waiting) (last_over_time(chronos_kind_backlog_age_seconds{waiting!="paused"}[4m]))
           ) > 300
           # For a kind, "room" includes what ChronosNobody reports.
-          unless on (waiting) (max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting="room"}[4m])) <= 300
-            and on () max(last_over_time(chronos_queue_length{waiting="nobody"}[4m])) > 0)
-          or on (waiting) (
-            max by (waiting) (chronos_queue_age_seconds{waiting!~"nobody|paused"})
-            or max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting!~"nobody|paused"}[4m]))
+          unless on (namespace, waiting) (max by (namespace, waiting) (last_over_time(chronos_queue_age_seconds{waiting="room"}[4m])) <= 300
+            and on (namespace) max by (namespace) (last_over_time(chronos_queue_length{waiting="nobody"}[4m])) > 0)
+          or on (namespace, waiting) (
+            max by (namespace, waiting) (chronos_queue_age_seconds{waiting!~"nobody|paused"})
+            or max by (namespace, waiting) (last_over_time(chronos_queue_age_seconds{waiting!~"nobody|paused"}[4m]))
           ) > 300
         for: 5m
         labels: {severity: ticket}
@@ -218,22 +220,22 @@ groups:
       - alert: ChronosPauseHolds
         expr: |
           (
-            max by (kind) (chronos_kind_backlog_age_seconds{waiting="paused"})
-            or max by (kind) (last_over_time(chronos_kind_backlog_age_seconds{waiting="paused"}[4m]))
+            max by (namespace, kind) (chronos_kind_backlog_age_seconds{waiting="paused"})
+            or max by (namespace, kind) (last_over_time(chronos_kind_backlog_age_seconds{waiting="paused"}[4m]))
           ) > 3600
         labels: {severity: info}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#pause-a-job-or-a-customer
           summary: "somebody has paused work of kind {{ $labels.kind }}, and the oldest has waited for {{ $value | humanizeDuration }}"
       - alert: ChronosNobody
-        expr: (max(chronos_queue_length{waiting="nobody"}) or max(last_over_time(chronos_queue_length{waiting="nobody"}[4m]))) > 0
+        expr: (max by (namespace) (chronos_queue_length{waiting="nobody"}) or max by (namespace) (last_over_time(chronos_queue_length{waiting="nobody"}[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-job-does-not-run
           summary: "{{ $value }} executions wait for a handler or a label that no node has"
       - alert: ChronosStuck
-        expr: (chronos_attempts_stuck or last_over_time(chronos_attempts_stuck[4m]) and on (job, instance) up == 0) > 0
+        expr: (chronos_attempts_stuck or last_over_time(chronos_attempts_stuck[4m]) and on (namespace, job, instance) up == 0) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -241,9 +243,9 @@ groups:
           summary: "{{ $value }} handlers on {{ $labels.instance }} ignore their contexts"
       - alert: ChronosNotReady
         expr: |
-          (chronos_ready or last_over_time(chronos_ready[4m]) and on (job, instance) up == 0) == 0
+          (chronos_ready or last_over_time(chronos_ready[4m]) and on (namespace, job, instance) up == 0) == 0
           # The last sample that a stopping process has pushed counts for 5 minutes, while its successor is ready.
-          unless (time() - timestamp(chronos_ready) > 75 unless on (job, instance) up and on (job) chronos_ready == 1)
+          unless (time() - timestamp(chronos_ready) > 75 unless on (namespace, job, instance) up and on (namespace, job) chronos_ready == 1)
         for: 2m
         labels: {severity: page}
         annotations:
@@ -257,8 +259,8 @@ groups:
           summary: "{{ $labels.instance }} has stopped; Status().Err says why"
       - alert: ChronosNoLeader
         expr: |
-          (sum(chronos_leading) or sum(last_over_time(chronos_leading[4m]))) == 0
-          unless max(chronos_leader_known) == 1 # only the scrape of the leader has failed
+          (sum by (namespace) (chronos_leading) or sum by (namespace) (last_over_time(chronos_leading[4m]))) == 0
+          unless max by (namespace) (chronos_leader_known) == 1 # only the scrape of the leader has failed
         for: 1m
         labels: {severity: page}
         annotations:
@@ -267,12 +269,16 @@ groups:
       - alert: ChronosElections
         expr: |
           # The term belongs to the cluster, and outlasts its processes. A new node begins at 0.
-          max(last_over_time(chronos_term[4m])) - (
-            last_over_time((max(chronos_term) > 0)[1h:1m] offset 15m) or min_over_time((max(chronos_term) > 0)[15m:1m])
+          max by (namespace) (last_over_time(chronos_term[4m])) - (
+            last_over_time((max by (namespace) (chronos_term) > 0)[1h:1m] offset 15m) or min_over_time((max by (namespace) (chronos_term) > 0)[15m:1m])
           )
           # A leader that stops hands over, so each start of a process, under an old or a new name, excuses one election.
-          > 3 + (sum(changes(chronos_start_timestamp_seconds[15m])) or vector(0)) + (
-            count(last_over_time(chronos_start_timestamp_seconds[15m]) unless last_over_time(chronos_start_timestamp_seconds[1h] offset 15m)) or vector(0)
+          > 3 + (
+            sum by (namespace) (changes(chronos_start_timestamp_seconds[15m]))
+            or 0 * group by (namespace) (last_over_time(chronos_term[4m]))
+          ) + (
+            count by (namespace) (last_over_time(chronos_start_timestamp_seconds[15m]) unless last_over_time(chronos_start_timestamp_seconds[1h] offset 15m))
+            or 0 * group by (namespace) (last_over_time(chronos_term[4m]))
           )
         labels: {severity: ticket}
         annotations:
@@ -280,22 +286,22 @@ groups:
           summary: "the term has grown by {{ $value | humanize }} in 15 minutes"
       - alert: ChronosLag
         expr: |
-          (chronos_applied_lag_seconds or last_over_time(chronos_applied_lag_seconds[4m]) and on (job, instance) up == 0) > 10
-          or (chronos_leader_contact_age_seconds or last_over_time(chronos_leader_contact_age_seconds[4m]) and on (job, instance) up == 0) > 10
+          (chronos_applied_lag_seconds or last_over_time(chronos_applied_lag_seconds[4m]) and on (namespace, job, instance) up == 0) > 10
+          or (chronos_leader_contact_age_seconds or last_over_time(chronos_leader_contact_age_seconds[4m]) and on (namespace, job, instance) up == 0) > 10
         for: 1m
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its leader"
       - alert: ChronosMemberDown
-        expr: (max(chronos_members_down) or max(last_over_time(chronos_members_down[4m]))) > 0
+        expr: (max by (namespace) (chronos_members_down) or max by (namespace) (last_over_time(chronos_members_down[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#a-node-is-down-or-not-ready
           summary: "{{ $value }} members are not heard of"
       - alert: ChronosNoSpareVoter
-        expr: (max(chronos_cluster_warning{kind="no_spare_voter"}) or max(last_over_time(chronos_cluster_warning{kind="no_spare_voter"}[4m]))) == 1
+        expr: (max by (namespace) (chronos_cluster_warning{kind="no_spare_voter"}) or max by (namespace) (last_over_time(chronos_cluster_warning{kind="no_spare_voter"}[4m]))) == 1
         for: 5m
         labels: {severity: page}
         annotations:
@@ -308,20 +314,20 @@ groups:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#erased-data-stays-on-disk
           summary: "{{ $labels.instance }} cannot remove erased data from its files: chronos status says why"
       - alert: ChronosTwoClusters
-        expr: (max(chronos_cluster_warning{kind="other_cluster"}) or max(last_over_time(chronos_cluster_warning{kind="other_cluster"}[4m]))) == 1
+        expr: (max by (namespace) (chronos_cluster_warning{kind="other_cluster"}) or max by (namespace) (last_over_time(chronos_cluster_warning{kind="other_cluster"}[4m]))) == 1
         labels: {severity: page}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#split-brain
           summary: "two clusters have the same ID, so jobs may run twice: chronos status names the nodes, and says how to keep one"
       - alert: ChronosPortUnreachable
-        expr: (max(chronos_cluster_warning{kind="unreachable"}) or max(last_over_time(chronos_cluster_warning{kind="unreachable"}[4m]))) == 1
+        expr: (max by (namespace) (chronos_cluster_warning{kind="unreachable"}) or max by (namespace) (last_over_time(chronos_cluster_warning{kind="unreachable"}[4m]))) == 1
         for: 2m
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#the-cluster-is-unstable
           summary: "a node is alive, and others cannot connect to it: open the cluster port that chronos status names"
       - alert: ChronosDiffers
-        expr: (max(chronos_members_differing) or max(last_over_time(chronos_members_differing[4m]))) > 0
+        expr: (max by (namespace) (chronos_members_differing) or max by (namespace) (last_over_time(chronos_members_differing[4m]))) > 0
         labels: {severity: page}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#diverged-state
@@ -336,8 +342,11 @@ groups:
           summary: "the disk of {{ $labels.instance }} is full, or nearly"
       - alert: ChronosBackupOverdue # the age alone would also alert if nothing changes
         expr: |
-          (min(chronos_backup_age_seconds) or min(last_over_time(chronos_backup_age_seconds[4m])) or vector(0))
-          and on () (max(chronos_backup_overdue) or max(last_over_time(chronos_backup_overdue[4m]))) == 1
+          (
+            min by (namespace) (chronos_backup_age_seconds) or min by (namespace) (last_over_time(chronos_backup_age_seconds[4m]))
+            or 0 * group by (namespace) (last_over_time(chronos_backup_overdue[4m]))
+          )
+          and on (namespace) (max by (namespace) (chronos_backup_overdue) or max by (namespace) (last_over_time(chronos_backup_overdue[4m]))) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -345,7 +354,7 @@ groups:
           summary: "changes have no backup; {{ if $value }}the newest is {{ $value | humanizeDuration }} old{{ else }}none is known{{ end }}"
       - alert: ChronosRestored # for an hour; not for a deployment that restores the last backup of a clean stop
         expr: |
-          max(
+          max by (namespace) (
             (last_over_time(chronos_restore_timestamp_seconds[4m]) > time() - 3600) - last_over_time(chronos_restore_backup_timestamp_seconds[4m])
             and last_over_time(chronos_restore_complete[4m]) == 0
           )
@@ -355,7 +364,7 @@ groups:
           summary: "a backup was restored that was {{ $value | humanizeDuration }} old; calls may be lost (Status().Restored.RepeatFrom)"
       - alert: ChronosRestoreLeftOut # for an hour
         expr: |
-          max by (status) (
+          max by (namespace, status) (
             last_over_time(chronos_restore_executions[4m]) > 0
             and ignoring (status) last_over_time(chronos_restore_timestamp_seconds[4m]) > time() - 3600
           )
@@ -364,21 +373,21 @@ groups:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#after-a-restore
           summary: "a restore has recorded {{ $value }} executions as {{ $labels.status }}(restore); see chronos runs --status {{ $labels.status }}"
       - alert: ChronosTrouble # also for a removed job that cannot finish
-        expr: max(chronos_jobs_in_trouble or last_over_time(chronos_jobs_in_trouble[4m])) > 0 # the leader knows
+        expr: max by (namespace) (chronos_jobs_in_trouble or last_over_time(chronos_jobs_in_trouble[4m])) > 0 # the leader knows
         for: 2m
         labels: {severity: ticket}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md#a-job-does-not-run
           summary: "{{ $value }} jobs cannot be scheduled (Status().Trouble)"
       - alert: ChronosSeriesTruncated
-        expr: (max(chronos_job_series_truncated) or max(last_over_time(chronos_job_series_truncated[4m]))) == 1
+        expr: (max by (namespace) (chronos_job_series_truncated) or max by (namespace) (last_over_time(chronos_job_series_truncated[4m]))) == 1
         for: 5m
         labels: {severity: info}
         annotations:
           runbook_url: https://github.com/chronos-go/chronos/blob/main/docs/monitoring.md#metrics-of-jobs
           summary: "there are more jobs than MaxJobs; declared, failing and overdue ones get series first"
       - alert: ChronosJobsWithoutSeries
-        expr: (max(chronos_jobs_without_series) or max(last_over_time(chronos_jobs_without_series[4m]))) > 0
+        expr: (max by (namespace) (chronos_jobs_without_series) or max by (namespace) (last_over_time(chronos_jobs_without_series[4m]))) > 0
         for: 5m
         labels: {severity: info} # the alerts of kinds cover these jobs
         annotations:

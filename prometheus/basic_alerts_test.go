@@ -17,7 +17,40 @@ func TestBasicRulesAreAmongAllRules(t *testing.T) {
 	}
 }
 
+type (
+	samples = map[string]string // in promtool's notation, for the minutes 0 to 15
+	minutes = map[string]int    // for how long each alert fires; a duplicate adds to it, and a flap takes from it
+)
+
+// story is what Prometheus scrapes, and the alerts that the basic rules must raise for it.
+type story struct {
+	input samples
+	want  minutes
+}
+
+// test returns the story as a unit test of promtool.
+func (s story) test(name string) map[string]any {
+	var input, want []map[string]any
+	for series, values := range s.input {
+		input = append(input, map[string]any{"series": series, "values": values})
+	}
+	for labels, n := range s.want {
+		want = append(want, map[string]any{"labels": labels, "value": n})
+	}
+	return map[string]any{"name": name, "interval": "1m", "input_series": input, "promql_expr_test": []map[string]any{{
+		"expr": `sum by (alertname, namespace, kind) (count_over_time(ALERTS{alertstate="firing"}[1h])) # ` + name, "eval_time": "15m", "exp_samples": want,
+	}}}
+}
+
 func TestBasicRules(t *testing.T) {
+	var tests []map[string]any
+	for name, s := range basicStories() {
+		tests = append(tests, s.test(name))
+	}
+	testRules(t, basicRules, tests...)
+}
+
+func basicStories() map[string]story {
 	total := func(node, code string) string {
 		return fmt.Sprintf(`chronos_findings{job="shop",instance=%q,code=%q,severity="critical"}`, node, code)
 	}
@@ -35,13 +68,7 @@ func TestBasicRules(t *testing.T) {
 		up          = `up{job="shop",instance="a"}`
 		ready       = `chronos_ready{job="shop",instance="a"}`
 	)
-	type samples = map[string]string // in promtool's notation, for the minutes 0 to 15
-	type minutes = map[string]int    // for how long each alert fires; a duplicate adds to it, and a flap takes from it
-	var tests []map[string]any
-	for name, c := range map[string]struct {
-		input samples
-		want  minutes
-	}{
+	stories := map[string]story{
 		"a second kind breaks, and the first is repaired": {samples{
 			total("a", "hung"): "1x5 2x6 1x2", ofKind("a", "hung", "mail"): "1x12 0x2", ofKind("a", "hung", "sync"): "_x6 1x9",
 		}, minutes{finding("mail"): 11, finding("sync"): 5}},
@@ -89,22 +116,13 @@ func TestBasicRules(t *testing.T) {
 		"the process keeps crashing": {samples{
 			`chronos_start_timestamp_seconds{job="shop",instance="a"}`: "0+60x15",
 		}, minutes{`{alertname="ChronosRestarting"}`: 12}},
-	} {
-		if c.input[ready] == "" {
-			c.input[ready] = "1x15"
-		}
-		var input, want []map[string]any
-		for series, values := range c.input {
-			input = append(input, map[string]any{"series": series, "values": values})
-		}
-		for labels, n := range c.want {
-			want = append(want, map[string]any{"labels": labels, "value": n})
-		}
-		tests = append(tests, map[string]any{"name": name, "interval": "1m", "input_series": input, "promql_expr_test": []map[string]any{{
-			"expr": `sum by (alertname, kind) (count_over_time(ALERTS{alertstate="firing"}[1h])) # ` + name, "eval_time": "15m", "exp_samples": want,
-		}}})
 	}
-	testRules(t, basicRules, tests...)
+	for _, s := range stories {
+		if s.input[ready] == "" {
+			s.input[ready] = "1x15"
+		}
+	}
+	return stories
 }
 
 func TestPageEndsBesideTheList(t *testing.T) {
