@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/disk"
@@ -16,6 +17,14 @@ import (
 
 // Dir returns the Store that keeps its files in a directory, readable only by this user. Choose one that
 // outlives the machine, such as a network volume. In a cluster, all nodes must see the same directory.
+//
+// The volume must rename a file atomically, and each machine must see the new files of the others at once. On a mount
+// that caches its listings, as "rclone mount" does for 5 minutes, two schedulers can both get the lock on the
+// backups, and run each job twice. For object storage, use the module github.com/chronos-go/chronos/backup/s3store
+// instead of a mount.
+//
+// Dir syncs each file, and then the directory. It also works on a mount that cannot sync a directory, where a power
+// cut of the file server can lose the newest files.
 //
 // The directory must exist; Dir does not create it. Name a subdirectory of the volume, such as
 // /mnt/backups/chronos, and create it once, by hand. If the volume is not mounted, the missing subdirectory then
@@ -43,6 +52,11 @@ func (d dir) pathOf(ctx context.Context, name string) (string, error) {
 }
 
 func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
+	return d.put(ctx, name, r, disk.SyncDir)
+}
+
+// put is Put with the function that syncs a directory, which tests replace.
+func (d dir) put(ctx context.Context, name string, r io.Reader, syncDir func(string) error) error {
 	path, err := d.pathOf(ctx, name)
 	if err != nil {
 		return err
@@ -60,7 +74,16 @@ func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
 	if err != nil {
 		return errors.Join(err, disk.Remove(f.Name()))
 	}
-	return disk.SyncDir(string(d))
+	if err := syncDir(string(d)); !cannotSyncDir(err) {
+		return err
+	}
+	return nil
+}
+
+// cannotSyncDir reports whether an error means that the mount offers no sync of a directory, as with some SMB and
+// FUSE mounts. The file is then as durable as that mount can make it, and an error would prevent every backup.
+func cannotSyncDir(err error) bool {
+	return errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 }
 
 // createPartial creates a partial file, and removes abandoned ones. It takes the current time from the new file,
