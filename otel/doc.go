@@ -29,6 +29,9 @@
 //   - for a webhook, http.request.method and http.response.status_code; unless the URL is a secret, also
 //     server.address, server.port, and url.full without the query
 //
+// If nodes push their metrics, give each its own service.instance.id in the meter provider's resource, as in the
+// example of [New]. The SDK sets none, so the nodes would overwrite each other's series.
+//
 // The number of series is limited: by the handlers that your program registers and, for series of single jobs, by
 // Options.MaxJobs. The [list of metrics] has their names and meanings.
 //

@@ -1,9 +1,14 @@
 package chronosotel_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 
+	"go.opentelemetry.io/otel/attribute"
+	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
+	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
@@ -40,6 +45,38 @@ func ExampleTelemetry() {
 		fmt.Println(err)
 	}
 	// Output: ready: true
+}
+
+// meterProvider gives the metrics of this node their own series. The name must differ between the nodes.
+func meterProvider(name string, reader sdkmetric.Reader) (*sdkmetric.MeterProvider, error) {
+	instance := resource.NewSchemaless(attribute.String("service.instance.id", name)) // such as the host name
+	node, err := resource.Merge(resource.Default(), instance)
+	if err != nil {
+		return nil, err
+	}
+	return sdkmetric.NewMeterProvider(sdkmetric.WithResource(node), sdkmetric.WithReader(reader)), nil
+}
+
+// Nodes that push their metrics need a service.instance.id each, which the SDK does not set.
+func ExampleNew_push() {
+	reader := sdkmetric.NewManualReader() // in your program, a PeriodicReader with an exporter
+	meters, err := meterProvider("worker-1", reader)
+	if err != nil {
+		panic(err)
+	}
+	t, err := chronosotel.New(chronosotel.Options{MeterProvider: meters})
+	if err != nil {
+		panic(err)
+	}
+	defer t.Close()
+
+	var pushed metricdata.ResourceMetrics
+	if err := reader.Collect(context.Background(), &pushed); err != nil {
+		panic(err)
+	}
+	instance, _ := pushed.Resource.Set().Value("service.instance.id")
+	fmt.Println(instance.AsString())
+	// Output: worker-1
 }
 
 func ExampleNewIDs() {

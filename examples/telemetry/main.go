@@ -26,7 +26,9 @@ import (
 
 	prom "github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/stdout/stdouttrace"
+	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
@@ -63,7 +65,12 @@ func serve(ctx context.Context, l net.Listener, dir string, spans io.Writer) (er
 	if err != nil {
 		return err
 	}
+	node, err := nodeResource()
+	if err != nil {
+		return err
+	}
 	tracers := sdktrace.NewTracerProvider(
+		sdktrace.WithResource(node),
 		sdktrace.WithIDGenerator(chronosotel.NewIDs("telemetry-example")), // one trace for all attempts of an execution, on whatever node
 		sdktrace.WithBatcher(exporter),
 	)
@@ -98,6 +105,17 @@ func serve(ctx context.Context, l net.Listener, dir string, spans io.Writer) (er
 		err = errors.Join(err, e)
 	}
 	return err
+}
+
+// nodeResource names this node. If you push metrics through OpenTelemetry, give it to the meter provider, too: the
+// SDK sets no service.instance.id, and without one all nodes write to the same series.
+func nodeResource() (*resource.Resource, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return nil, err
+	}
+	instance := resource.NewSchemaless(attribute.String("service.instance.id", host))
+	return resource.Merge(instance, resource.Default()) // OTEL_RESOURCE_ATTRIBUTES can override it
 }
 
 // declare puts a job that works at its second attempt, and makes a span of its own

@@ -57,6 +57,9 @@ func TestTelemetry(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
+	if !strings.Contains(spans.String(), `"service.instance.id"`) {
+		t.Error("the spans do not name their instance")
+	}
 	look(t, &spans)
 	if t.Failed() {
 		t.Log(text)
