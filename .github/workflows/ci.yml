@@ -21,7 +21,7 @@ jobs:
       # The power cuts and full disks need loop devices and FUSE.
       options: --init --privileged --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade test and make pin-check build older commits
           persist-credentials: false
@@ -40,10 +40,10 @@ jobs:
         shell: bash
     steps:
       - run: git config --global core.symlinks true # cmd/chronos/go.mod is a link
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26"
           cache-dependency-path: "**/go.sum"

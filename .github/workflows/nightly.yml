@@ -43,20 +43,20 @@ jobs:
       # The power cuts and full disks need loop devices and FUSE.
       options: --init --privileged --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # upgrades and apidiff build older commits
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
       - if: contains(matrix.sections, 'backups') # for the S3 server
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with: {init-shell: none}
       - run: .ci/nightly ${{ matrix.sections }}
         env:
           SEED: ${{ inputs.seed }}
       - name: Keep the inputs that fuzzing found
         if: failure() && matrix.sections == 'fuzz'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz"
