@@ -78,7 +78,7 @@ test-ci-build: # compiles for test-ci, and runs nothing
 
 ## The same code, built in other ways
 
-.PHONY: race race-ci race-ci-build newest-raft jsonv2 cross cover bench
+.PHONY: race race-ci race-ci-build newest-raft cross cover bench
 
 # test-long runs these. With the race detector, the first allocates more than it may, and the others are too slow.
 RACE_SKIPS = TestLargestFile|TestWorkIsBoundedWithLargeBacklog|TestYearOfBills
@@ -153,6 +153,24 @@ oldest-go-ci-build: # compiles for oldest-go-ci, and runs nothing
 	$(GO) list -export . > /dev/null
 	$(GO) list -export -test ./dispatch > /dev/null
 
+# The other end of the range. Raise it with each release of Go.
+NEWEST_GO ?= 1.27.5
+# These depend most on the details of encoding/json and net/http.
+NEWEST_GO_CI := ./jobfile ./dispatch
+
+.PHONY: newest-go newest-go-ci newest-go-ci-build
+newest-go newest-go-ci newest-go-ci-build: export GOTOOLCHAIN = go$(NEWEST_GO)
+
+newest-go:
+	./.ci/readme go$(NEWEST_GO)
+	$(MAKE) vet test examples
+
+newest-go-ci:
+	$(GO) test -short $(NEWEST_GO_CI)
+
+newest-go-ci-build: # compiles for newest-go-ci, and runs nothing
+	$(GO) list -export -test $(NEWEST_GO_CI) > /dev/null
+
 .PHONY: test-wine
 test-wine: MODULES = . chronosclient cmd/chronos jobfile/yaml
 test-wine: # the short tests for Windows
@@ -163,11 +181,6 @@ SYSTEMS ?= 386 arm riscv64 wine scratch
 .PHONY: systems
 systems: # on each of them, the README's program survives kill -9, and local time works
 	./.ci/systems $(SYSTEMS)
-
-jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
-	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
-	cd chronoshttp && GOEXPERIMENT=jsonv2 $(GO) test .
-	cd chronosclient && GOEXPERIMENT=jsonv2 $(GO) test .
 
 cross: export CGO_ENABLED = 0
 cross:

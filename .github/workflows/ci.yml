@@ -28,6 +28,22 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
+  # "stable" moves on with each release of Go, which the version in the Makefile does not.
+  newest-go:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: stable
+          cache-dependency-path: "**/go.sum"
+      - run: go test ./... # the command of the README
+      - run: GOARCH=ppc64le go build ./...
+      - run: GOARCH=s390x go build ./...
+
   other-systems:
     strategy:
       fail-fast: false

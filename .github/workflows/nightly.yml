@@ -19,10 +19,11 @@ jobs:
       fail-fast: false
       matrix:
         sections: # all those of .ci/nightly
-          - lint verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
+          - lint verify vulncheck cross arm64 licences apidiff openapi host raft release bench
           - wine systems copies frameworks
           - narrow
           - oldest-go tests
+          - newest-go
           - long
           - race
           - crash powercut disks stops memory soak
