@@ -11,13 +11,13 @@ import (
 
 // A Trap is a likely mistake of a program. It causes no finding, only a warning in the log.
 type Trap struct {
-	Warning string // the beginning of the message
+	Warning string // a part of the message
 	Cause   func(*Service)
 }
 
 // Traps lists them all. No healthy service may get one of their warnings.
 var Traps = []Trap{
-	{"chronos: handler returned nil after its context ended", func(s *Service) {
+	{"handler returned nil after its context ended", func(s *Service) {
 		s.define(chronos.Job{ID: "convert", Timeout: time.Second}, func(ctx context.Context, _ chronos.Execution) error {
 			<-ctx.Done()
 			return nil
@@ -25,13 +25,13 @@ var Traps = []Trap{
 		s.enqueue("convert", 1, chronos.TriggerRequest{})
 		s.Pass(time.Minute)
 	}},
-	{"chronos: a pause with an end has replaced a pause without one", func(s *Service) {
+	{"a pause with an end has replaced a pause without one", func(s *Service) {
 		s.MustPut(chronos.Job{ID: "sync"})
 		s.Must(s.Pause(chronos.WithActor(s.Ctx, "support"), "sync", ""))
 		s.Must(s.PauseWith(s.Ctx, "sync", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
 		s.Pass(time.Minute)
 	}},
-	{"chronos: Schedule has changed only the payload of a group that has used up MaxRuns", func(s *Service) {
+	{"Schedule has changed only the payload of a group that has used up MaxRuns", func(s *Service) {
 		s.define(chronos.Job{ID: "remind", MaxRuns: 1}, func(context.Context, chronos.Execution) error { return nil })
 		for _, invoice := range []string{"1", "2"} {
 			s.must(s.Schedule(s.Ctx, "remind", "acme", chronos.Every(time.Minute), []byte(Payload+invoice)))
