@@ -483,7 +483,7 @@ func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defi
 	}
 	s.accepting.Store(true)
 	defer s.accepting.Store(false)
-	working.Go(func() { s.checkAfterShortRuns(runCtx, shortRuns) })
+	s.logFindingsAfterShortRuns(shortRuns)
 	select {
 	case <-runCtx.Done():
 		return nil

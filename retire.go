@@ -55,9 +55,6 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if err = errors.Join(err, errors.Join(failed...)); err != nil {
 		return err
 	}
-	if d.s.accepting.Load() && d.s.shortRuns() > 1 { // this declaration has missed checkAfterShortRuns
-		d.s.checkAllRetiring(ctx)
-	}
 	return d.removeKept(ctx, slices.Sorted(maps.Keys(kept)))
 }
 
@@ -144,19 +141,12 @@ func (s *Scheduler) watchAllRetiring() {
 		case <-s.node.Stopped():
 			return
 		}
-		s.checkAllRetiring(context.Background())
+		for _, job := range s.retiring.list() {
+			s.checkRetiring(context.Background(), job)
+		}
 		if s.retiring.stopIfEmpty() {
 			return
 		}
-	}
-}
-
-func (s *Scheduler) checkAllRetiring(ctx context.Context) {
-	for _, job := range s.retiring.list() {
-		if ctx.Err() != nil {
-			return
-		}
-		s.checkRetiring(ctx, job)
 	}
 }
 
@@ -275,11 +265,12 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 	return job, err
 }
 
-// someNodeMayRun reports whether a node can run a job, or may still be registering its handlers.
+// someNodeMayRun reports whether a node can run a job, or has not yet said which handlers it has.
 func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (found bool, err error) {
 	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
 		mayStillRegister := s.now().Sub(time.Unix(0, node.At)) < registrationGrace
-		found = canRun(node, def) || (mayStillRegister && !s.noteAbsent(def.Handler))
+		mayHaveEndedBeforeRun := node.Expired && len(node.Handlers) == 0
+		found = canRun(node, def) || mayStillRegister || mayHaveEndedBeforeRun
 		return !found, nil
 	})
 	return found, err

@@ -333,8 +333,6 @@ func (r *definingRun) removes(stored Job, all roster.All) bool {
 	}
 	if hasStateToLose(stored) {
 		wait = max(wait, all.MayReturnWithin(roster.NewEntry(stored.ID, nil)))
-	} else if wait > 0 && r.s.noteAbsent(stored.Handler) {
-		wait = 0
 	}
 	if wait <= 0 {
 		return true

@@ -1,7 +1,6 @@
 package chronos
 
 import (
-	"context"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/lives"
@@ -19,7 +18,6 @@ func (s *Scheduler) notePreviousLife() {
 		previous, err = r.Session(s.options.Node)
 		return err
 	})
-	s.notes().NotePresent(previous.GetHandlers())
 	s.notes().Edit(func(n *lives.Notes) {
 		if n.NewReading.IsZero() && logTime != 0 { // retention needs an earlier time, to notice a clock that has jumped ahead
 			n.NewReading = time.Unix(0, logTime)
@@ -40,22 +38,12 @@ func (s *Scheduler) noteTimeOfBackup() {
 	})
 }
 
-// noteAbsent notes that this process lacks a handler. It reports whether so many have ended without it that this one need
-// not wait. In a cluster, another node may yet bring it.
-func (s *Scheduler) noteAbsent(handler string) (isGone bool) {
-	return s.options.Cluster == nil && s.notes().NoteAbsent(handler)
-}
-
-// checkAfterShortRuns makes the checks of a Run's first minute at once, if the last Run has ended before them.
-func (s *Scheduler) checkAfterShortRuns(ctx context.Context, shortRuns int) {
-	if shortRuns == 0 {
-		return
-	}
+// logFindingsAfterShortRuns logs the findings at once in some of the runs that would end before the first regular look.
+func (s *Scheduler) logFindingsAfterShortRuns(shortRuns int) {
 	const runsPerLook = 20 // a command that runs each minute must not fill its log
-	if shortRuns%runsPerLook == 0 {
+	if shortRuns > 0 && shortRuns%runsPerLook == 0 {
 		s.findingsLog.LookNow()
 	}
-	s.checkAllRetiring(ctx)
 }
 
 // shortRuns returns how many calls of Run in a row have not lasted a minute. That includes the current one, once it plans.

@@ -26,9 +26,6 @@ func TestNotesSurviveUnlessDamaged(t *testing.T) {
 	dir := t.TempDir()
 	b := Open(dir, inPlace)
 	b.Edit(func(n *Notes) { n.ShortRuns = 77777 })
-	for i := range 3 * absentMax {
-		b.NoteAbsent(fmt.Sprint(i))
-	}
 	Open(dir, func() error { return os.ErrNotExist }).Edit(func(n *Notes) { n.ShortRuns = 1 })
 	if got := shortRunsIn(dir); got != 77777 {
 		t.Errorf("got %d", got)
@@ -104,7 +101,6 @@ func FuzzNotes(f *testing.F) {
 		}
 		b := Open(dir, inPlace)
 		b.Begin(Files, time.Hour)
-		b.NoteAbsent("handler")
 		b.Edit(func(n *Notes) { n.ShortRuns = 7 })
 		if got := shortRunsIn(dir); got != 7 {
 			t.Errorf("got %d", got)

@@ -27,7 +27,6 @@ type Notes struct {
 	JobsScanned int
 	Room        Room
 	Duties      [dutyCount]progress
-	Absent      map[uint32]int // see Notebook.NoteAbsent
 }
 
 // Room is the room that a disk has had in the long run.
@@ -44,10 +43,9 @@ type Notebook struct {
 	path      string
 	displaced func() error
 
-	mu           sync.Mutex
-	notes        Notes
-	saved        []byte
-	absentBefore map[uint32]int // Notes.Absent of the previous process; nil until NoteAbsent replaces that
+	mu    sync.Mutex
+	notes Notes
+	saved []byte
 }
 
 // The file is one block, which is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync.

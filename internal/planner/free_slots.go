@@ -72,10 +72,7 @@ func (c *slotCheck) take() (all bool, jobs []string) {
 }
 
 // freeSlots takes the slots from executions that no running node can run, until ctx ends.
-func (p *Planner) freeSlots(ctx context.Context, followsShortRun bool) {
-	if followsShortRun {
-		_ = p.freeSlotsOf(ctx, true, nil) // the next check reports an error
-	}
+func (p *Planner) freeSlots(ctx context.Context) {
 	p.slots.ask(true, nil)
 	for {
 		select {

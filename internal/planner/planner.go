@@ -150,7 +150,7 @@ func (p *Planner) Run(ctx context.Context) {
 	tasks.Go(func() { p.janitor.run(ctx, last) })
 	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
-	tasks.Go(func() { p.freeSlots(ctx, last.wasShort) })
+	tasks.Go(func() { p.freeSlots(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

@@ -627,3 +627,28 @@ func TestAnotherNodeFinishesARemoval(t *testing.T) {
 		wantStored(f.Cluster, "two minutes later", "shared")
 	})
 }
+
+// The last life of the only node with the handler ends before Run, so its session lists no handlers.
+func TestWorkWaitsForANodeThatEndedBeforeRun(t *testing.T) {
+	t.Parallel()
+	rig.PassesMinutes(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		code{"shared"}.define(c.Nodes["a"])
+		c.Nodes["c"].Func("of-c", chronos.Every(time.Hour), func(context.Context) error { return chronos.RetryAfter(time.Hour, nil) })
+		x, err := c.Nodes["c"].Trigger(t.Context(), "of-c", chronos.TriggerRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		c.Close("c")
+		c.Open("c")
+		c.Kill("c")
+		time.Sleep(4 * time.Minute)
+		if x, err = c.Nodes["a"].Execution(t.Context(), x.ID); err != nil || x.Status == chronos.StatusCanceled {
+			t.Errorf("while c is down: %s (%v)", rig.RecordText(x), err)
+		}
+		code{"shared"}.deploy(c, "c")
+		time.Sleep(3 * time.Minute)
+		wantStored(c, "when c runs without the job", "shared")
+	})
+}

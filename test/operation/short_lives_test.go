@@ -14,7 +14,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/disk"
-	"github.com/chronos-go/chronos/internal/lives"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
@@ -179,7 +178,8 @@ func TestStartTakesASnapshotThatIsDue(t *testing.T) {
 	})
 }
 
-func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
+// A crash loop may end each life before the program has defined all its jobs.
+func TestOnlyALongLifeRemovesJobsForLackOfAHandler(t *testing.T) {
 	t.Parallel()
 	var log rig.SafeBuffer
 	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
@@ -189,7 +189,7 @@ func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
 			})
 		}
 		stored := func() (ids string) {
-			for _, id := range []string{"retrying", "late", "paused", "sometimes"} {
+			for _, id := range []string{"retrying", "late", "paused"} {
 				if _, err := r.Get(r.Ctx, id); !errors.Is(err, chronos.ErrNotFound) {
 					ids += " " + id
 				}
@@ -198,7 +198,7 @@ func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
 		}
 		define("retrying")
 		r.Start()
-		for _, id := range []string{"late", "paused", "sometimes"} {
+		for _, id := range []string{"late", "paused"} {
 			define(id)
 		}
 		r.Must(r.Pause(r.Ctx, "paused", ""))
@@ -206,23 +206,53 @@ func TestShortLivesRemoveJobsThatHaveLeftTheCode(t *testing.T) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{ID: "failing", PauseOnFailure: true})
 		r.MustTrigger("failing", chronos.TriggerRequest{})
-		for life := range lives.AbsentFor + 1 {
+		for life := range 45 {
 			time.Sleep(time.Second)
-			if ids := stored(); ids != " retrying late paused sometimes" {
+			if ids := stored(); ids != " retrying late paused" {
 				r.T.Fatalf("after %d lives:%s", life, ids)
 			}
 			r.StopFor(0)
 			define("stays")
 			r.Start()
-			if life == 10 {
-				define("sometimes")
-			}
-		}
-		if ids := stored(); ids != " paused sometimes" {
-			r.T.Errorf("in the end:%s", ids)
 		}
 		if !strings.Contains(log.String(), "chronos resume failing") {
 			r.T.Errorf("no finding is logged:\n%s", log.String())
+		}
+		time.Sleep(3 * time.Minute)
+		if ids := stored(); ids != "" {
+			r.T.Errorf("after a long life:%s", ids)
+		}
+	})
+}
+
+func TestShortLivesTakeNoSlotForLackOfAHandler(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		key := chronos.Concurrency{Key: "database"}
+		r.MustHandle(rig.Succeed)
+		r.Must(r.Handle("late", rig.Fail))
+		r.MustPut(chronos.Job{ID: "holder", Handler: "late", Concurrency: key, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: true}})
+		r.MustPut(chronos.Job{ID: "waiter", Concurrency: key})
+		r.Start()
+		r.MustTrigger("holder", chronos.TriggerRequest{})
+		waiter := r.MustTrigger("waiter", chronos.TriggerRequest{})
+		status := func() chronos.Status {
+			x, err := r.Execution(r.Ctx, waiter.ID)
+			r.Must(err)
+			return x.Status
+		}
+		for life := range 5 {
+			time.Sleep(500 * time.Millisecond)
+			if got := status(); got == chronos.StatusSucceeded {
+				r.T.Fatalf("life %d has given the slot away", life)
+			}
+			r.StopFor(0)
+			r.MustHandle(rig.Succeed)
+			r.Start()
+		}
+		time.Sleep(2 * time.Second)
+		if got := status(); got != chronos.StatusSucceeded {
+			r.T.Errorf("after a longer life without the handler, the waiter is %s", got)
 		}
 	})
 }
