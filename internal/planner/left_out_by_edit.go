@@ -11,7 +11,9 @@ import (
 // leftOutByEdit returns what the new schedule of an edit, sched, does not run although its caller may expect it to, nil if
 // there is nothing. next is the due time that the edit sets.
 func (d *DueTimes) leftOutByEdit(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, next int64, now time.Time) *raftfsm.LeftOut {
-	out := &raftfsm.LeftOut{AllRuns: next != 0 && maxRunsUsedUp(def, old.State)}
+	// A program may compute its job's own schedule at each start, and rely on MaxRuns to run it only once.
+	expectsRuns := isOfGroup(job) || def.Misfire == store.Misfire_MISFIRE_ALL
+	out := &raftfsm.LeftOut{AllRuns: expectsRuns && next != 0 && maxRunsUsedUp(def, old.State)}
 	start, hasStarted := justStarted(sched, now)
 	if hasStarted && def.Misfire == store.Misfire_MISFIRE_ALL && (next == 0 || next > start) {
 		out.Start = start

@@ -124,13 +124,39 @@ func TestWhichSchedulesWithoutRunsAreReported(t *testing.T) {
 		"another zone": {old.In(rig.Zone("America/New_York")), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			forJobAndGroup(t, chronos.Job{MaxRuns: 1}, rig.Succeed, func(s shop) {
+			test := func(s shop) {
 				s.payFirstBill(old)
 				s.schedule(c.next, "edited")
 				s.wantOwed(c.want)
 				s.AdvanceTo("04:00:00")
 				s.wantOwed(c.want)
 				s.wantRedriven(neverRan, 0)
+			}
+			forJobAndGroup(t, oneBill, rig.Succeed, test)
+			inShop(t, chronos.Job{MaxRuns: 1}, rig.Succeed, func(s shop) { test(s.of("ada")) })
+		})
+	}
+}
+
+// Each start of the program gives the job another schedule, and MaxRuns is there to keep that from running.
+func TestJobThatRunsOnceAfterTheFirstStartStaysQuiet(t *testing.T) {
+	for name, schedule := range map[string]func() chronos.Schedule{
+		"date":     func() chronos.Schedule { return chronos.At(time.Now().Add(time.Minute)) },
+		"interval": func() chronos.Schedule { return chronos.Every(time.Hour).StartingAt(time.Now().Add(time.Minute)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inProgram(t, chronos.Job{MaxRuns: 1}, rig.Succeed, func(p *program) {
+				for range 3 {
+					p.StopFor(time.Second)
+					p.job.Schedule = schedule()
+					p.start(true)
+					pass(5 * time.Minute)
+				}
+				p.wantOwed("")
+				p.wantSuccesses(1)
+				if n := p.CountRecords("job"); n != 1 {
+					p.T.Errorf("the ledger has %q", p.LedgerText("job"))
+				}
 			})
 		})
 	}
