@@ -106,7 +106,8 @@ type Job struct {
 	// MaxRuns ends the schedule after this many scheduled executions. Triggers do not count, and
 	// neither do due times that were skipped, missed or dropped. Default: no limit.
 	//
-	// An edit does not restart the count. If that leaves a new schedule without any run, a finding reports it.
+	// An edit does not restart the count. If that leaves a group's new schedule without any run, a finding reports it.
+	// For Job.Schedule, it does so only under MisfireAll.
 	MaxRuns int
 	// RemoveAfter deletes the job when its schedule has no further due time and its last
 	// execution has ended. A job stays while it or one of its groups is paused, and while a group has a schedule.
