@@ -436,7 +436,7 @@ func (s *Scheduler) begin(ctx context.Context) error { return s.commits.Begin(ct
 // mistakes, it returns all of them at once. Run removes a job that is not in the code once the last node that had
 // the job has left, has started with other code, or has been down for a minute. In a cluster, it waits ten minutes
 // for a replacement of that node if the job has state to lose, such as a pause, a count for MaxRuns, or schedules
-// of groups.
+// of groups. [Define] says what happens to the due times until such a job returns.
 //
 // Run returns nil after a clean stop. Otherwise it returns an error that names the handlers
 // that did not return, or the error that stopped the scheduler. It may be called again after it
@@ -477,6 +477,7 @@ func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defi
 	var working sync.WaitGroup
 	defer working.Wait()
 	working.Go(func() { s.rollout.serve(defining) })
+	working.Go(func() { defining.forgetUndefinedJobs(runCtx) })
 	shortRuns := s.shortRuns()
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
 		working.Go(func() { s.planner.Run(runCtx) })

@@ -472,6 +472,9 @@ func (d *declaration) putJobs(ctx context.Context) error {
 		Done: func(i int, o commit.Outcome) error {
 			d.outcomes[i].done = true
 			d.outcomes[i].err = o.Err
+			if o.Res.GetChanged() {
+				d.s.warnOfSkippedAbsence(o.Cmd.GetPut())
+			}
 			return nil
 		},
 	})

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"reflect"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,7 +48,8 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // live node has it in its code, with the definition of the newest such node (Options.Revision). A payload
 // that one node cannot decode goes to the others, and uses no attempt; it fails if none can. A job that returns to the
 // code, as after a rollback, is the same job, with its keys, requested pauses and history. Job.Schedule continues with its
-// next due time, as after a pause. A program without any call of Define or Func removes no job, so its last one catches up.
+// next due time, as after a pause, and the log warns of the skipped ones. But if the job's node was only down, and has kept its
+// directory, Job.Misfire applies. A program without any call of Define or Func removes no job, so its last one catches up.
 //
 // If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and line of
 // its call. There may be up to 5,000 calls. A new job does not exist before Run or its first trigger, so until
@@ -360,6 +362,13 @@ func (l *definitions) errorOf(calls ...*definedJob) error {
 func (l *definitions) mistakes() error {
 	_, bad := l.split()
 	return l.errorOf(bad...)
+}
+
+// calls returns all calls so far.
+func (l *definitions) calls() []*definedJob {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.all)
 }
 
 // count returns the number of calls.

@@ -31,7 +31,10 @@ func (s *Scheduler) makeParts() {
 	s.commits = &commit.Log{Node: func() *raftfsm.Node { return s.node }, Now: s.now, Clustered: s.options.Cluster != nil, Invalid: invalid}
 	s.fillBridge()
 	s.clock.Own = s.options.hooks.Clock.Now
-	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
+	s.dueTimes = planner.DueTimes{
+		View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() },
+		HadJob: func(job string) bool { return s.notes().HadJob(job) },
+	}
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())
 	s.dispatcher = s.agent.Dispatcher()

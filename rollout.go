@@ -279,6 +279,7 @@ func (r *definingRun) end() {
 // declareFirst declares the jobs from before Run. If one of them has a mistake, it changes nothing. A full disk is
 // no error: the stored jobs run meanwhile, and one of them may be there to free it.
 func (r *definingRun) declareFirst() error {
+	r.s.notes().BeginRun(scheduledIDs(r.early))
 	if len(r.early) == 0 {
 		return nil
 	}
@@ -310,6 +311,7 @@ func (r *definingRun) declare() error {
 			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision(),
 			"advice", "in a rollback, go on replacing the newer nodes; otherwise deploy the newer release here, or raise this node's revision")
 	}
+	r.noteDeclared()
 	r.declared = true
 	r.looked = true
 	r.sawUnlisted = all.SomeUnlisted()

@@ -24,7 +24,7 @@ const (
 // ScratchDir is the folder of a node's directory that has a backup while it is restored.
 const ScratchDir = "chronos.restore"
 
-// NotesName is the file in which a process tells the next how far its periodic duties have come.
+// NotesName is the file in which a process tells the next how far its periodic duties have come, and which jobs it had.
 const NotesName = "chronos.notes"
 
 const logName = "raft.db"

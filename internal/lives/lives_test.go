@@ -90,7 +90,8 @@ func TestWaitsGrowUntilTheDutyIsDone(t *testing.T) {
 func FuzzNotes(f *testing.F) {
 	f.Add([]byte(`{"ShortRuns": 3, "Duties": [{"Begun": 9, "InVain": -1}], "Absent": {"7": 1}}`), true)
 	f.Add([]byte(`{"Absent": null, "Room": []}`), true)
-	f.Add(bytes.Repeat([]byte(" "), fileSize), false)
+	f.Add([]byte(`{"Defined": {"Early": [3, 1, 1], "Late": [2]}}`), true)
+	f.Add(bytes.Repeat([]byte(" "), blockSize), false)
 	f.Fuzz(func(t *testing.T, content []byte, hasChecksum bool) {
 		if hasChecksum {
 			content = frame(content)
@@ -101,7 +102,12 @@ func FuzzNotes(f *testing.F) {
 		}
 		b := Open(dir, inPlace)
 		b.Begin(Files, time.Hour)
+		b.BeginRun([]string{"early"})
+		b.NoteDeclared([]string{"early"}, []string{"late"})
 		b.Edit(func(n *Notes) { n.ShortRuns = 7 })
+		if next := Open(dir, inPlace); !next.HadJob("early") || !next.HadJob("late") {
+			t.Errorf("the next process has %v", next.notes.Defined)
+		}
 		if got := shortRunsIn(dir); got != 7 {
 			t.Errorf("got %d", got)
 		}

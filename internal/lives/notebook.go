@@ -1,7 +1,9 @@
 // Package lives carries periodic duties from one process to the next, so that they get done even if no process lives
 // until a timer fires. A process may end at any moment, so it notes what it has begun, and never relies on Close.
+// It also notes which jobs it has had.
 //
-// The notes are hints of one node, and no part of the state. Losing them only delays a duty.
+// The notes are hints of one node, and no part of the state. Losing them only delays a duty, or lets a job skip due times
+// with a warning.
 package lives
 
 import (
@@ -27,6 +29,7 @@ type Notes struct {
 	JobsScanned int
 	Room        Room
 	Duties      [dutyCount]progress
+	Defined     Defined `json:",omitzero"`
 }
 
 // Room is the room that a disk has had in the long run.
@@ -43,14 +46,16 @@ type Notebook struct {
 	path      string
 	displaced func() error
 
-	mu    sync.Mutex
-	notes Notes
-	saved []byte
+	mu          sync.Mutex
+	notes       Notes
+	saved       []byte
+	mayComeLate []jobKey // early jobs of the last life, which this one may yet define
 }
 
-// The file is one block, which is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync.
+// The file is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync. It is one block,
+// unless the program defines hundreds of scheduled jobs.
 const (
-	fileSize     = 4096
+	blockSize    = 4096
 	checksumSize = 8
 )
 
@@ -59,7 +64,7 @@ const (
 func Open(dir string, displaced func() error) *Notebook {
 	b := &Notebook{path: filepath.Join(dir, disk.NotesName), displaced: displaced}
 	content, _ := os.ReadFile(b.path)
-	if len(content) != fileSize {
+	if len(content) < blockSize {
 		return b
 	}
 	text := bytes.TrimSpace(content[checksumSize:])
@@ -71,7 +76,9 @@ func Open(dir string, displaced func() error) *Notebook {
 }
 
 func frame(text []byte) []byte {
-	return fmt.Appendf(nil, "%08x %-*s\n", crc32.ChecksumIEEE(text), fileSize-checksumSize-2, text)
+	const around = checksumSize + len(" \n")
+	blocks := (len(text) + around + blockSize - 1) / blockSize
+	return fmt.Appendf(nil, "%08x %-*s\n", crc32.ChecksumIEEE(text), blocks*blockSize-around, text)
 }
 
 // Edit lets fn read and change the notes, and saves them if they have changed.
@@ -92,7 +99,7 @@ func (b *Notebook) Edit(fn func(*Notes)) {
 		return // the next call tries again
 	}
 	defer file.Close()
-	if _, err := file.Write(content); err == nil && file.Truncate(fileSize) == nil {
+	if _, err := file.Write(content); err == nil && file.Truncate(int64(len(content))) == nil {
 		b.saved = content
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // AfterReturn is AfterPut for a job of the program's code. If Chronos has retired or removed the job, it returns as the
-// same job, and skips the due times of its absence as after a pause.
+// same job. Unless its absence was an outage, it skips the due times of that as after a pause.
 func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	var from uint64
 	if old.Job == nil || store.IsRetired(old.Job.Definition) {
@@ -30,6 +30,11 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 	if from == 0 {
 		return d.AfterPut(job, def, old, startOver, now)
 	}
+	if d.wasOutage(job, old) {
+		due, err := d.AfterPut(job, def, old, startOver, now)
+		due.ReturnsFrom = from
+		return due, err
+	}
 	skipped, old, err := d.skipAbsence(job, old, now)
 	if err != nil {
 		return DueAfterPut{}, err
@@ -38,6 +43,12 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 	due.Missed = skipped // the edit itself finds no due time that has passed
 	due.ReturnsFrom = from
 	return due, err
+}
+
+// wasOutage reports whether a job is absent only because this node was down, so that its misfire policy applies. The return
+// can end a pause that failures have caused, and the due times of a pause never run late.
+func (d *DueTimes) wasOutage(id string, job StoredJob) bool {
+	return d.HadJob(id) && job.State.SelfPausedFrom == 0
 }
 
 // skipAbsence returns the due times that have passed since a job's retirement, and the job once it has skipped them.
@@ -103,7 +114,7 @@ func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, 
 }
 
 // afterReturn lets the absence of a job from the program's code count as an outage for the due times that its return has
-// not skipped: those of its groups, and its own if an older release has brought it back.
+// not skipped: those of its groups, and its own if only its node was down.
 func (t present) afterReturn(ofJob *store.Schedule) present {
 	t.outageEnd = max(t.outageEnd, min(ofJob.ReturnedAt, t.now))
 	return t

@@ -76,6 +76,8 @@ type DueTimes struct {
 	View      func(func(*store.Reader) error) error
 	Schedules *schedule.Cache
 	Level     func() uint32 // feature level in use
+	// HadJob reports whether this node has had a job in its code all along. Only AfterReturn calls it.
+	HadJob func(job string) bool
 }
 
 // dueTimesIn returns DueTimes that read the state from r.

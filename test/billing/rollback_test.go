@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ type program struct {
 	shop
 	job     chronos.Job
 	handler chronos.Handler
+	log     *rig.SafeBuffer
 
 	mu        sync.Mutex
 	successes []chronos.Execution
@@ -26,9 +28,10 @@ type program struct {
 func inProgram(t *testing.T, job chronos.Job, h chronos.Handler, test func(*program)) {
 	t.Helper()
 	rig.PassesDays(t)
-	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+	log := new(rig.SafeBuffer)
+	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, func(r *rig.Node) {
 		job.ID = "job"
-		p := &program{shop: shop{Node: r}, job: job, handler: h}
+		p := &program{shop: shop{Node: r}, job: job, handler: h, log: log}
 		p.start(true)
 		test(p)
 		p.Stop()
@@ -164,6 +167,35 @@ func TestAbsenceIsAPause(t *testing.T) {
 				p.wantRedriven(neverRan, c.skipped)
 				p.wantSuccesses(c.ran + c.skipped)
 				p.wantOwed("")
+			})
+		})
+	}
+}
+
+func TestLogWarnsOfTheDueTimesThatAnAbsenceSkips(t *testing.T) {
+	const warning = `job=job count=2 from=2000-01-01T01:00:00Z to=2000-01-01T02:00:00Z advice="if they must run, call RedriveAll with ` +
+		`Query.NeverRan, or: chronos redrive job --all --never-ran --due-from 2000-01-01T01:00:00Z --due-to 2000-01-01T02:00:00Z"`
+	for name, c := range map[string]struct {
+		pause   *chronos.PauseOptions
+		absence time.Duration
+		warns   bool
+	}{
+		"two due times":     {nil, 150 * time.Minute, true},
+		"no due time":       {nil, 30 * time.Minute, false},
+		"a pause":           {&chronos.PauseOptions{}, 150 * time.Minute, false},
+		"a pause past them": {&chronos.PauseOptions{Until: rig.At("02:10:00")}, 150 * time.Minute, false},
+		"a shorter pause":   {&chronos.PauseOptions{Until: rig.At("02:00:00")}, 150 * time.Minute, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inProgram(t, chronos.Job{Schedule: hourly}, rig.Succeed, func(p *program) {
+				if c.pause != nil {
+					p.Must(p.PauseWith(p.Ctx, "job", *c.pause))
+				}
+				p.rollBack(c.absence)
+				log := p.log.String()
+				if strings.Contains(log, skipWarning) != c.warns || strings.Contains(log, warning) != c.warns {
+					p.T.Errorf("the log is:\n%s", log)
+				}
 			})
 		})
 	}
