@@ -210,7 +210,7 @@ pause-cost: # a pause across one due time of BILLS customers and its repair, bes
 
 # NEXT is a commit that "compare" takes in place of this tree. With 60 STORIES or more, it also plays the seeds 1 to 60,
 # which must show each intended difference.
-PREVIOUS ?= 51168de
+PREVIOUS ?= e112f2e
 NEXT     ?=
 STORIES  ?= 400
 
