@@ -17,6 +17,33 @@ import (
 type fault func(c story.Case, was, is *story.Run) bool
 
 // The stories find the known faults of a release, and no row hides them.
+func TestControlFaultsOfLevel9(t *testing.T) {
+	skipWithoutStories(t)
+	cases := playReleases(t, releaseOfLevel8, releaseOfLevel9, seedsFrom(1, fixedStories))
+	rows := rowsBetween(t, releaseOfLevel8, releaseOfLevel9)
+	checkRowsAreNarrow(t, cases, rows)
+	skipsAfter := func(end story.Action) fault {
+		return func(c story.Case, was, is *story.Run) bool {
+			isAlwaysInCode := len(c.Nodes) == 1 && len(c.Events(story.Leave)) == 0
+			isSkipped := was.Record.Status == chronos.StatusSucceeded && is.Record.Reason == chronos.ReasonPaused
+			return isAlwaysInCode && isSkipped && lastEventBefore(c, was.Due()).Action == end
+		}
+	}
+	expectFaults(t, unintended(t, cases, rows, true), map[string]fault{
+		"a due time never runs if the only node with its job is stopped for some minutes": skipsAfter(story.Stop),
+		"a due time never runs if the only node with its job is killed":                   skipsAfter(story.Kill),
+	})
+}
+
+func lastEventBefore(c story.Case, at time.Duration) (last story.Event) {
+	for _, e := range c.Events() {
+		if e.At < at {
+			last = e
+		}
+	}
+	return last
+}
+
 func TestControlFaultsOfLevel8(t *testing.T) {
 	skipWithoutStories(t)
 	cases := playReleases(t, releaseOfLevel7, releaseOfLevel8, seedsFrom(1, fixedStories))

@@ -23,6 +23,7 @@ const (
 	releaseOfLevel6 release = "8b4f568"
 	releaseOfLevel7 release = "6e796a7"
 	releaseOfLevel8 release = "51168de"
+	releaseOfLevel9 release = "e112f2e"
 )
 
 func (r release) hash(t *testing.T) string {
@@ -93,7 +94,12 @@ func playBoth(t *testing.T, earlier, later player, seeds []uint64) (cases []stor
 		t.Fatal(err)
 	}
 	for _, seed := range seeds {
-		cases = append(cases, story.Cases(story.Draw(seed), readOutcome(t, dirs[0], seed), readOutcome(t, dirs[1], seed))...)
+		was := readOutcome(t, dirs[0], seed)
+		is := readOutcome(t, dirs[1], seed)
+		cases = append(cases, story.Cases(story.Draw(seed), was, is)...)
+		if cluster, exists := story.DrawCluster(seed); exists && was.Has(cluster) {
+			cases = append(cases, story.Cases(cluster, was, is)...)
+		}
 	}
 	return cases
 }

@@ -11,7 +11,11 @@ import (
 )
 
 // An Outcome is what a program has seen of a story, by job. Its times count from the beginning, in whole milliseconds.
+// In a cluster, Call.Began has whole minutes.
 type Outcome map[string]*JobOutcome
+
+// Has reports whether a story was played.
+func (o Outcome) Has(s Story) bool { return o[s.Plans[0].Job.ID] != nil }
 
 // A JobOutcome is what a program has seen of one job.
 type JobOutcome struct {

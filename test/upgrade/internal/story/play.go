@@ -44,7 +44,7 @@ type job struct {
 	successes map[string][]string // execution IDs by group
 }
 
-// Play plays a story on one node.
+// Play plays a story.
 func Play(t *testing.T, s Story) Outcome {
 	p := &player{story: s, jobs: map[string]*job{}}
 	outcome := Outcome{}
@@ -59,24 +59,37 @@ func Play(t *testing.T, s Story) Outcome {
 			isBroken: map[string]bool{}, names: map[string]RunID{}, previous: map[RunID]string{}, successes: map[string][]string{},
 		}
 	}
+	if len(s.Nodes) > 0 {
+		p.playInCluster(t)
+	} else {
+		p.playAlone(t)
+	}
+	return outcome
+}
+
+func (p *player) playAlone(t *testing.T) {
 	rig.OnDisk(t, p.options(), func(r *rig.Node) {
 		p.Node = r
 		p.start()
-		for _, e := range s.Events {
+		for _, e := range p.story.Events {
 			passUntil(e.At)
 			p.logIsSlow.Store(false)
 			p.act(e)
 			synctest.Wait()
 			p.logIsSlow.Store(e.SlowsLog)
 		}
-		passUntil(s.Lasts)
-		p.endLife()
-		for _, j := range p.jobs {
-			p.readRecords(j)
-			p.readStates(j)
-		}
+		p.finish()
 	})
-	return outcome
+}
+
+// finish lets the story end, and adds what the scheduler has stored to the outcome.
+func (p *player) finish() {
+	passUntil(p.story.Lasts)
+	p.endLife()
+	for _, j := range p.jobs {
+		p.readRecords(j)
+		p.readStates(j)
+	}
 }
 
 func (p *player) options() chronos.Options {
@@ -85,8 +98,7 @@ func (p *player) options() chronos.Options {
 	hooks.Process = new(testhook.Process) // makes idle hours cheap
 	takeTurns(hooks)
 	hooks.Raft = func(c *raftfsm.Config) {
-		c.Guard.Reserve = -1
-		c.Guard.Free = func(string) (free, total uint64, err error) { return 1 << 40, 1 << 40, nil }
+		giveRoom(c)
 		c.LogWrite = func() error {
 			if p.logIsSlow.Load() {
 				time.Sleep(commitTakes)
@@ -100,21 +112,24 @@ func (p *player) options() chronos.Options {
 	return options
 }
 
+// giveRoom makes a node independent of the machine's free space.
+func giveRoom(c *raftfsm.Config) {
+	c.Guard.Reserve = -1
+	c.Guard.Free = func(string) (free, total uint64, err error) { return 1 << 40, 1 << 40, nil }
+}
+
 // start registers the jobs and handlers of a new life, and runs the scheduler.
 func (p *player) start() {
 	s := p.Scheduler
 	life := p.life
 	handler := func(ctx context.Context, x chronos.Execution) error { return p.handle(ctx, s, life, x) }
 	p.Must(s.Handle(sharedHandler, handler))
-	s.Func("idle", chronos.Schedule{}, func(context.Context) error { return nil }) // a program that defines no job removes none
+	defineIdle(s)
 	for _, plan := range p.story.Plans {
 		switch j := p.jobs[plan.Job.ID]; {
 		case j.isAbsent:
 		case j.Defined:
-			chronos.Define(s, j.Job, func(ctx context.Context, x chronos.Execution, payload string) error {
-				x.Payload = []byte(payload)
-				return handler(ctx, x)
-			})
+			p.define(s, life, j)
 		default:
 			p.Must(s.Handle(j.Job.ID, handler))
 			if life == 0 {
@@ -123,6 +138,19 @@ func (p *player) start() {
 		}
 	}
 	p.Start()
+}
+
+// defineIdle defines a job that is never due, because a program that defines no job removes none.
+func defineIdle(s *chronos.Scheduler) {
+	s.Func("idle", chronos.Schedule{}, func(context.Context) error { return nil })
+}
+
+// define calls Define for a job.
+func (p *player) define(s *chronos.Scheduler, life int, j *job) {
+	chronos.Define(s, j.Job, func(ctx context.Context, x chronos.Execution, payload string) error {
+		x.Payload = []byte(payload)
+		return p.handle(ctx, s, life, x)
+	})
 }
 
 // restart ends the life of the process, and begins the next.

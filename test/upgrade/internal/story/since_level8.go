@@ -9,6 +9,9 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
+// PlaysClusters reports whether this build plays the stories of DrawCluster.
+const PlaysClusters = true
+
 func limitLevel(*raftfsm.Config) {}
 
 func (p *player) repair(ctx context.Context, job string) (int, error) {

@@ -1,6 +1,6 @@
 // Package story plays some hours of a service in virtual time: its jobs, its calls, and what happens to its process. A
-// seed gives the same story in every release, and a release plays it the same way each time. So whatever differs between
-// two outcomes is a change of behavior.
+// seed gives the same story in every release, and a release plays it the same way each time, in a cluster to the minute.
+// So whatever differs between two outcomes is a change of behavior.
 //
 // The package is copied into the trees of earlier releases. The build tags level6 and level7 leave out what the releases
 // of those feature levels lack.
@@ -22,7 +22,8 @@ const JobPayload = "settings"
 type Story struct {
 	Seed   uint64
 	Plans  []Plan
-	Events []Event // in order, and none during an outage
+	Nodes  []string // of a cluster; empty if the process is alone
+	Events []Event  // in order, and none while no process runs
 	Lasts  time.Duration
 	// Entangled means that executions compete while the process crashes, so that a change to one moves all others.
 	Entangled bool
@@ -32,7 +33,9 @@ type Story struct {
 type Plan struct {
 	Theme   Theme
 	Job     chronos.Job
-	Defined bool // by Define at each start, and not by Put at the first
+	Defined bool     // by Define at each start, and not by Put at the first
+	IsFunc  bool     // of a defined job in a cluster: by Func, so without options and payload
+	Nodes   []string // those of a cluster that define it at their first start
 	Work    Work
 	Takes   time.Duration // about one call of the handler that skips nothing
 	Every   time.Duration // 0 if the job has no schedule of its own
@@ -43,11 +46,12 @@ type Plan struct {
 type Event struct {
 	At     time.Duration
 	Action Action
-	Job    string // empty for Kill and Stop
+	Job    string // empty for Kill, Stop and Start
+	Node   string // of those three, Leave and Return in a cluster
 	Group  string
 	Actor  string
 
-	Down      time.Duration // of Kill and Stop
+	Down      time.Duration // of Kill and Stop, if the process is alone
 	Items     []Item        // of Enqueue
 	Every     time.Duration // of Schedule
 	StartsNow bool          // of Schedule
@@ -55,6 +59,8 @@ type Event struct {
 	Until     time.Duration // of Schedule; 0 is the default
 	Payload   string        // of Schedule
 	StartOver bool          // of Redrive
+
+	LosesVolume bool // of Start: the node has an empty directory
 
 	// SlowsLog lets commits take time until the next event, so that the node prefetches items. Meanwhile, few goroutines
 	// may commit, or chance decides which of them share a write.
@@ -78,6 +84,7 @@ type Action string
 const (
 	Kill   Action = "kill"
 	Stop   Action = "stop"
+	Start  Action = "start"  // a node of a cluster; a process that is alone starts by itself
 	Leave  Action = "leave"  // from the next start on, the code lacks the job
 	Return Action = "return" // from the next start on, it has the job again
 	Break  Action = "break"  // the work of the job or group fails from now on

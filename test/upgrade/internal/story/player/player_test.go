@@ -6,6 +6,7 @@ package player
 import (
 	"encoding/json"
 	"flag"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,7 +25,11 @@ func TestPlay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			data, err := json.Marshal(story.Play(t, story.Draw(seed)))
+			outcome := story.Play(t, story.Draw(seed))
+			if cluster, exists := story.DrawCluster(seed); exists && story.PlaysClusters {
+				maps.Copy(outcome, story.Play(t, cluster))
+			}
+			data, err := json.Marshal(outcome)
 			if err == nil {
 				err = os.WriteFile(filepath.Join(*out, name), data, 0o600)
 			}

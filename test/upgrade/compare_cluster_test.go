@@ -1,0 +1,90 @@
+//go:build campaign
+
+package upgrade
+
+import (
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/test/upgrade/internal/story"
+)
+
+// These functions are about jobs that only some nodes define. The table intended has their reasons.
+
+// restartTakes is how long a node that is down keeps its jobs.
+const restartTakes = time.Minute
+
+// A gap is a time in which Chronos has retired a job with a schedule, because no running node defines it.
+type gap struct{ from, to time.Duration }
+
+// A cause is what the node that ends a gap knows about it.
+type cause int
+
+const (
+	outage     cause = iota // it had the job in its last life
+	absence                 // its last life lacked the job
+	lostVolume              // it has forgotten its last life
+)
+
+// gapsOf returns the gaps that have one cause. It goes by the story alone, so that no outcome can excuse itself.
+func gapsOf(c story.Case, wanted cause) (gaps []gap) {
+	isPaused := len(c.Events(story.Pause)) > 0 // throughout, so all its due times are skipped in each release
+	if c.Theme != story.Placed || c.Every == 0 || isPaused || len(c.Nodes) > 1 {
+		return nil
+	}
+	isInCode := len(c.Nodes) > 0
+	wasInCode := isInCode
+	retiredAt := c.Story.Lasts
+	for _, e := range eventsOfHome(c) {
+		switch e.Action {
+		case story.Leave, story.Return:
+			isInCode = e.Action == story.Return
+		case story.Kill, story.Stop:
+			if wasInCode {
+				retiredAt = e.At + restartTakes
+			}
+		case story.Start:
+			if isInCode && retiredAt < e.At && causeOf(e, wasInCode) == wanted {
+				gaps = append(gaps, gap{retiredAt, e.At})
+			}
+			if isInCode {
+				retiredAt = c.Story.Lasts
+			} else if wasInCode {
+				retiredAt = min(retiredAt, e.At)
+			}
+			wasInCode = isInCode
+		}
+	}
+	return gaps
+}
+
+// eventsOfHome returns what happens to the only node that ever defines a job.
+func eventsOfHome(c story.Case) []story.Event {
+	homes := slices.Clone(c.Nodes)
+	for _, e := range c.Events(story.Return) {
+		homes = append(homes, e.Node)
+	}
+	return slices.DeleteFunc(c.Events(), func(e story.Event) bool { return !slices.Contains(homes, e.Node) })
+}
+
+func causeOf(start story.Event, hadJob bool) cause {
+	switch {
+	case !hadJob:
+		return absence
+	case start.LosesVolume:
+		return lostVolume
+	}
+	return outage
+}
+
+func absenceFromNodeIsAPause(c story.Case) {
+	for _, g := range gapsOf(c, absence) {
+		skipBetween(c, g.from, g.to)
+	}
+}
+
+func gapWithoutVolumeIsAPause(c story.Case) {
+	for _, g := range gapsOf(c, lostVolume) {
+		skipBetween(c, g.from, g.to)
+	}
+}
