@@ -38,6 +38,13 @@ func StepsOf(c *Checkpoint) (*Steps, error) {
 	return steps, nil
 }
 
+// RecordsNoWork reports whether a checkpoint is known to have only sleeps and failed steps.
+func RecordsNoWork(c *Checkpoint) bool {
+	steps, err := StepsOf(c)
+	isWork := func(step *Step) bool { return step.Until == 0 && step.Error == nil }
+	return err == nil && c.GetFormat() == FormatSteps && !slices.ContainsFunc(steps.List, isWork)
+}
+
 // applyChanges moves Changes into the other fields.
 func applyChanges(steps *Steps) {
 	all := slices.Concat(steps.List, steps.Unhandled)

@@ -79,7 +79,7 @@ func (f finding) concernsRun(x run) bool {
 	case findings.Failing:
 		return isOpen && coversGroup && slices.Contains(unsuccessful, x.Status)
 	case findings.Dropped, findings.Overloaded:
-		return isOpen && slices.Contains(neverRunStatuses, x.Status)
+		return isOpen && coversGroup && slices.Contains(neverRunStatuses, x.Status)
 	case findings.RestoreLeftOut:
 		return isOpen && x.Reason == "restore"
 	case findings.GroupsPaused:

@@ -31,6 +31,6 @@ func (a *Agent) cancelBeyondEnd(at *dispatch.Attempt) {
 	a.results.noteJob(job, at.Tag)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: &raftfsm.Finish{
 		Job: job, Execution: exec, Token: at.Token, Status: store.Status_STATUS_CANCELED, Ended: a.cfg.Now().UnixNano(),
-		Error: "Schedule.Until has ended the schedule before this due time",
+		Error: until.Mark,
 	}}})
 }

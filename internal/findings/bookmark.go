@@ -13,6 +13,8 @@ type list struct {
 	each func(from string, visit visitor) error
 	// check applies the rules to an entry, which may have left the list.
 	check func(key string)
+	// standsApart says that the other findings are exact even if this list is cut.
+	standsApart bool
 }
 
 type visitor func(key string, isHarmless bool) bool
@@ -41,7 +43,7 @@ func (l *look) walk(all list) {
 			w.checkEntry(one.key)
 		}
 		next = w.checkFrom(cmp.Or(mark.next, next), further)
-		l.isCut = true
+		l.isCut = l.isCut || !all.standsApart
 		l.cutLists[all.name] = true
 		l.hasOverflowed = l.hasOverflowed || len(w.troubled) >= rememberedMax
 	}

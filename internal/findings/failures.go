@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -39,6 +40,8 @@ func (l *look) checkEnded(x *execution) {
 		l.checkEndedByRestore(x)
 	case x.hasFailed():
 		l.checkFailure(x)
+	case until.HasCanceled(x.Execution):
+		l.checkEndedByUntil(x)
 	case !l.needsRepair(x):
 	case x.Reason == store.Reason_REASON_MAX_RUNS:
 		l.count(&x.job.withoutRuns, x, x.EndedAt)

@@ -41,6 +41,7 @@ type Finding struct {
 	isRetried    bool      // its execution is one of those that AttemptsFailing counts
 	isOwed       bool      // it is about owed work, which has a repair of its own
 	lacksRuns    bool      // it is about schedules without runs, which have one, too
+	halfDone     string    // tells apart the findings about half-done runs; "" for any other
 	countsFrom   time.Time // the end of the oldest failure that it counts, which may be after Since
 	isLastRun    bool      // its only failure is the newest run of a schedule
 	isPast       bool      // its job has succeeded since its last failure
@@ -67,6 +68,7 @@ type identity struct {
 	code                           Code
 	node, kind, job, group, shared string
 	isOwed, lacksRuns              bool
+	halfDone                       string
 }
 
 func (f *Finding) identity() identity {
@@ -75,7 +77,7 @@ func (f *Finding) identity() identity {
 		s.Group = ""
 	}
 	if s.Job != "" {
-		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed, lacksRuns: f.lacksRuns}
+		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed, lacksRuns: f.lacksRuns, halfDone: f.halfDone}
 	}
 	return identity{code: f.Code, node: s.Node, kind: s.Kind}
 }

@@ -32,8 +32,9 @@ const (
 	keepsFailingAfter = 5 * time.Minute
 
 	// What has happened.
-	freshFor  = time.Hour      // afterwards a restore is no longer urgent
-	recentFor = 24 * time.Hour // as for Scheduler.UnrepairedFailures
+	freshFor    = time.Hour          // afterwards a restore is no longer urgent
+	recentFor   = 24 * time.Hour     // as for Scheduler.UnrepairedFailures
+	halfDoneFor = 7 * 24 * time.Hour // because nobody can dismiss a canceled run
 
 	// Schedules that fail or leave out runs.
 	runsWeighed    = 20               // of one schedule

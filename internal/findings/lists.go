@@ -17,8 +17,9 @@ var (
 
 // The names of the lists about which a rule asks whether they were cut.
 const (
-	recentFailures = "failures"
-	allRetries     = "retries"
+	recentFailures      = "failures"
+	allRetries          = "retries"
+	recentCancellations = "cancellations"
 )
 
 // lists returns the lists that may have a trouble now.
@@ -36,6 +37,7 @@ func (l *look) lists() []list {
 		l.pausedGroups(), l.owedWork(), l.ended(recentFailures, failedStatuses, recent, l.passEarlierRun),
 		l.ended("old failures", []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT}, old, l.countOldItem),
 		l.ended("old losses", []store.Status{store.Status_STATUS_LOST}, old, l.passEarlierRun), // only the record says if a restore was the cause
+		l.canceledRuns(),
 	}
 	for _, status := range neverRanStatuses { // apart, because harmless skips are common
 		lists = append(lists, l.ended(status.String(), []store.Status{status}, store.Always, func(e store.IndexEntry) bool { return l.passOmission(status, e) }))

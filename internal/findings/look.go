@@ -144,6 +144,7 @@ type job struct {
 	longRunning, retrying, dropped, owed, leftOut tally
 	droppedResults                                int   // of owed
 	withoutRuns                                   tally // new schedules
+	halfDone                                      halfDoneRuns
 	failed                                        failures
 	failedSinceSuccess                            int // attempts of the executions in retrying
 	omissions                                     omissions
@@ -330,5 +331,6 @@ func (l *look) checkTallies(j *job) {
 	l.checkDropped(j)
 	l.checkOwed(j)
 	l.checkWithoutRuns(j)
+	l.checkHalfDone(j)
 	l.checkGroupPauses(j)
 }

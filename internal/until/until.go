@@ -1,5 +1,6 @@
 // Package until says which due times lie beyond the end of their schedule. An edit can put Until before due times that
-// already have a record. Nodes start no attempt for those, no finding reports them, and no bulk repair runs them.
+// already have a record. Nodes start no attempt for those, no bulk repair runs them, and a finding reports only
+// those that are half done.
 //
 // The edit itself changes no execution. So it is atomic, works at each feature level, and can be taken back.
 package until
@@ -40,4 +41,13 @@ func Read(r *store.Reader, job, group string) (End, error) {
 // Excludes reports whether a due time lies beyond the end.
 func (e End) Excludes(due int64) bool {
 	return (e.last != 0 && due > e.last) || store.HasLapsed(e.group, due)
+}
+
+// Mark is stored as the error of an execution that a node has canceled because it lies beyond the end. The record has
+// no other trace of that cause, so the text is part of the stored form: do not reword it.
+const Mark = "Schedule.Until has ended the schedule before this due time"
+
+// HasCanceled reports whether a node has ended an execution in this way, whatever its schedule says by now.
+func HasCanceled(x *store.Execution) bool {
+	return x.Status == store.Status_STATUS_CANCELED && x.Error == Mark && x.CanceledBy == "" // a redrive keeps the error until its attempt
 }

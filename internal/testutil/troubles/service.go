@@ -155,6 +155,13 @@ func sleepForDays(ctx context.Context, _ chronos.Execution) error {
 	return chronos.Sleep(ctx, "wait", 3*day)
 }
 
+func chargeAndPack(ctx context.Context, _ chronos.Execution) error {
+	if _, err := chronos.Step(ctx, "charge", func(context.Context) (bool, error) { return true, nil }); err != nil {
+		return err
+	}
+	return chronos.Sleep(ctx, "pack", 10*time.Minute)
+}
+
 func (s *Service) breakDown() { s.isBroken.Store(true) }
 
 // Fix ends the outside cause of a trouble.

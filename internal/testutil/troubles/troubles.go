@@ -445,6 +445,18 @@ var All = []Trouble{
 		Repair: func(s *Service) { s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "bill", NeverRan: true})) },
 	},
 	{
+		Name: "Until has ended a run between two steps",
+		Code: "dropped", Urgency: Yellow, Job: "box", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "box"}, chargeAndPack)
+			s.must(s.Schedule(s.Ctx, "box", "acme", weekly, []byte(Payload)))
+			s.Pass(61 * time.Minute)
+			s.must(s.Schedule(s.Ctx, "box", "acme", weekly.Until(rig.At("00:59:59")), []byte(Payload)))
+			s.Pass(30 * time.Minute)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
 		Name: "invoices failed before the weekend",
 		Code: "failing", Urgency: Red, Job: "invoice", HasError: true,
 		Cause: func(s *Service) {

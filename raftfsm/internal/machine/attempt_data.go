@@ -123,7 +123,7 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 	}
 	saved := &store.Checkpoint{Data: c.Data, At: e.now, Version: x.Version, Attempt: x.Attempts, Token: c.Token, Number: c.Number, Format: c.Format}
 	keepsWork := appends && !x.OnlySlept
-	onlySlept := x.Superseded && e.follows(sleepingIsNoProgress) && !keepsWork && hasOnlySleeps(saved)
+	onlySlept := x.Superseded && e.follows(sleepingIsNoProgress) && !keepsWork && store.RecordsNoWork(saved)
 	if !x.HasCheckpoint || x.OnlySlept != onlySlept {
 		x.HasCheckpoint = true
 		x.OnlySlept = onlySlept

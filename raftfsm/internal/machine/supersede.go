@@ -3,8 +3,6 @@ package machine
 import (
 	"cmp"
 	"fmt"
-	"slices"
-
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -29,7 +27,7 @@ func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec strin
 			return err
 		}
 		e.removedBytes += len(saved.GetData()) // reading costs the entry as much as removing
-		x.OnlySlept = hasOnlySleeps(saved)
+		x.OnlySlept = store.RecordsNoWork(saved)
 	}
 	switch {
 	case x.Wait == onNode:
@@ -45,13 +43,6 @@ func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec strin
 
 // isHalfDone reports whether an execution that a replacement has reached must be completed.
 func isHalfDone(x *store.Execution) bool { return x.HasCheckpoint && !x.OnlySlept }
-
-// hasOnlySleeps reports whether a checkpoint is known to record no work.
-func hasOnlySleeps(c *store.Checkpoint) bool {
-	steps, err := store.StepsOf(c)
-	isWork := func(step *store.Step) bool { return step.Until == 0 && step.Error == nil }
-	return err == nil && c.GetFormat() == store.FormatSteps && !slices.ContainsFunc(steps.List, isWork)
-}
 
 // appliesTo reports whether a sweep applies to the member at a position of a list.
 func appliesTo(sweep *store.GroupSweep, exec string, position uint64) bool {

@@ -1,0 +1,74 @@
+package findings
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A run is half done if Schedule.Until has canceled it after it had stored some work. Its next step may ship what the
+// customer has paid for, or charge one who has left. Only a person can tell, so the finding has no bulk repair.
+
+// halfDoneRuns are those of one job.
+type halfDoneRuns struct {
+	count int
+	first []*execution // as the lists have them; at most one more than separateMax
+}
+
+// canceledRuns lists the executions that were canceled within halfDoneFor.
+func (l *look) canceledRuns() list {
+	period := store.Period{From: l.now - int64(halfDoneFor), To: store.Always.To}
+	isItem := func(e store.IndexEntry) bool {
+		return !e.Position.MayHaveOrigin(store.Origin_ORIGIN_SCHEDULE) && !e.Position.MayHaveOrigin(store.Origin_ORIGIN_BACKFILL)
+	}
+	all := l.ended(recentCancellations, []store.Status{store.Status_STATUS_CANCELED}, period, isItem)
+	all.standsApart = true // a healthy service may cancel any number of items
+	return all
+}
+
+// checkEndedByUntil counts a run that Until has canceled, if it is half done.
+func (l *look) checkEndedByUntil(x *execution) {
+	if !x.HasCheckpoint || l.hasLasted(x.EndedAt, halfDoneFor) {
+		return
+	}
+	saved, err := l.r.Checkpoint(x.job.id, x.key)
+	l.noteRead(err)
+	l.cost += len(saved.GetData()) >> 10
+	if store.RecordsNoWork(saved) {
+		return
+	}
+	runs := &x.job.halfDone
+	runs.count++
+	if len(runs.first) <= separateMax {
+		runs.first = append(runs.first, x)
+		l.noteLead(x.job.id, x.Group)
+	}
+}
+
+// checkHalfDone makes a finding for each of a few runs, because none can be dismissed to reveal the next. Many get one together.
+func (l *look) checkHalfDone(j *job) {
+	runs := j.halfDone
+	if runs.count <= separateMax {
+		for _, x := range runs.first {
+			f := findingOfHalfDone(x)
+			f.halfDone = x.key
+			f.Text = sentence("Schedule.Until has ended a run of %s after a stored step, %s", x.owner(), ago(l.age(x.EndedAt)))
+			l.add(f)
+		}
+		return
+	}
+	f := findingOfHalfDone(runs.first[0])
+	f.halfDone = "many"
+	f.Subject.Group = "" // the finding is about the job
+	f.Text = sentence("Schedule.Until has ended %s of job %s after a stored step", atLeast(l.cutLists[recentCancellations], plural(runs.count, "run")), j.id)
+	f.Repair += "; to see the others: chronos runs " + j.id + " --status canceled --error-part Schedule.Until"
+	l.add(f)
+}
+
+func findingOfHalfDone(x *execution) *Finding {
+	ends := timeOf(x.EndedAt).Add(halfDoneFor).Format(time.DateOnly)
+	return &Finding{
+		Code: Dropped, Subject: x.subject(), Since: timeOf(x.EndedAt), mayBeIntended: true,
+		Repair: "if its remaining steps should still run: chronos redrive " + x.id() + "; otherwise it is reported until " + ends,
+	}
+}

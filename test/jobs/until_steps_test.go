@@ -1,0 +1,190 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// A boxShop has one box due at 00:01, whose handler does something first, packs for a minute, and ships.
+type boxShop struct {
+	subscriber
+	shipped int
+}
+
+var dailyBox = chronos.Cron("1 0 * * *")
+
+func charge(ctx context.Context) error {
+	_, err := chronos.Step(ctx, "charge", func(context.Context) (bool, error) { return true, nil })
+	return err
+}
+
+func inBoxShop(t *testing.T, group string, first func(context.Context) error, test func(*boxShop)) {
+	rig.PassesDays(t)
+	rig.InMemory(t, chronos.Options{Node: "n"}, func(n *rig.Node) {
+		s := &boxShop{subscriber: subscriber{customers{n}, group}}
+		s.MustPut(billing)
+		s.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			if err := first(ctx); err != nil {
+				return err
+			}
+			if err := chronos.Sleep(ctx, "pack", time.Minute); err != nil {
+				return err
+			}
+			s.shipped++
+			return nil
+		})
+		s.Start()
+		s.set(dailyBox)
+		s.AdvanceTo("00:01:05")
+		test(s)
+	})
+}
+
+func (s *boxShop) leave() { s.set(dailyBox.Until(rig.At("00:00:59"))) }
+
+func (s *boxShop) wantFindings(n int) []chronos.Finding {
+	s.T.Helper()
+	found, err := s.Findings(s.Ctx)
+	if len(found) != n || err != nil {
+		s.T.Fatalf("want %d findings, got %+v, %v", n, found, err)
+	}
+	for _, f := range found {
+		if f.Code != "dropped" || f.Severity != chronos.SeverityWarning || !strings.Contains(f.Repair, "chronos redrive "+f.Subject.Execution+";") {
+			s.T.Errorf("got %+v", f)
+		}
+	}
+	return found
+}
+
+func TestFindingNamesARunThatUntilHasHalved(t *testing.T) {
+	test := func(s *boxShop) {
+		s.leave()
+		s.wantFindings(0)
+		s.AdvanceTo("00:03:00")
+		x := s.Ledger("job")[0]
+		if f := s.wantFindings(1)[0]; x.Status != chronos.StatusCanceled || f.Subject.Execution != x.ID || f.Subject.Group != s.group {
+			s.T.Errorf("the run is %s, and the finding %+v", rig.RecordText(x), f)
+		}
+		s.wantRedriven(chronos.Query{Job: "job"}, 0)
+		s.wantRedriven(chronos.Query{Job: "job", Status: []chronos.Status{chronos.StatusCanceled}}, 0)
+		s.wantRedriven(owedBills, 0)
+		s.Must(errOf(s.DismissAll(s.Ctx, chronos.Query{Job: "job"})))
+		s.wantFindings(1)
+		s.Must(errOf(s.Redrive(s.Ctx, x.ID)))
+		s.AdvanceTo("00:04:00")
+		s.wantFindings(0)
+		if s.shipped != 1 {
+			s.T.Errorf("%d boxes are shipped", s.shipped)
+		}
+	}
+	inBoxShop(t, "", charge, test)
+	inBoxShop(t, "a", charge, test)
+	rig.PlayOlder(t, raftfsm.Level8, "n")
+	inBoxShop(t, "a", charge, test)
+}
+
+func TestHalvedRunIsReportedForSevenDays(t *testing.T) {
+	inBoxShop(t, "a", charge, func(s *boxShop) {
+		s.leave()
+		s.AdvanceTo("00:01:59")
+		time.Sleep(7 * 24 * time.Hour)
+		if f := s.wantFindings(1)[0]; !strings.HasSuffix(f.Repair, "until 2000-01-08") {
+			s.T.Errorf("the repair is %q", f.Repair)
+		}
+		time.Sleep(2 * time.Second)
+		s.wantFindings(0)
+	})
+}
+
+func TestWhichCanceledRunsAreHalfDone(t *testing.T) {
+	nothing := func(context.Context) error { return nil }
+	declined := func(ctx context.Context) error {
+		_, _ = chronos.Step(ctx, "charge", func(context.Context) (bool, error) { return false, chronos.Permanent(rig.ErrBoom) })
+		return nil
+	}
+	checkpoint := func(ctx context.Context) error {
+		if err := chronos.Checkpoint(ctx, []byte("page 2")); err != nil {
+			return err
+		}
+		return chronos.RetryAfter(time.Minute, nil)
+	}
+	for name, c := range map[string]struct {
+		first  func(context.Context) error
+		script string
+		found  int
+	}{
+		"only a sleep":            {nothing, "leave wait", 0},
+		"only a failed step":      {declined, "leave wait", 0},
+		"a checkpoint":            {checkpoint, "leave wait", 1},
+		"the program cancels":     {charge, "leave cancel wait", 0},
+		"the customer returns":    {charge, "leave wait return", 1},
+		"the schedule is removed": {charge, "leave wait unschedule", 1},
+		"the job is paused":       {charge, "leave wait pause", 1},
+		"a redrive is canceled":   {charge, "leave wait pause redrive operator cancel", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBoxShop(t, "a", c.first, func(s *boxShop) {
+				id := s.Ledger("job")[0].ID
+				actor := ""
+				for word := range strings.FieldsSeq(c.script) {
+					switch word {
+					case "leave":
+						s.leave()
+					case "wait":
+						s.AdvanceTo("00:03:00")
+					case "return":
+						s.set(chronos.Cron("0 12 * * *"))
+					case "unschedule":
+						s.Must(s.Unschedule(s.Ctx, "job", "a"))
+					case "pause":
+						s.Must(s.PauseWith(s.Ctx, "job", chronos.PauseOptions{HoldAll: true}))
+					case "redrive":
+						s.Must(errOf(s.Redrive(s.Ctx, id)))
+					case "operator":
+						actor = "ops"
+					case "cancel":
+						s.Must(s.Cancel(chronos.WithActor(s.Ctx, actor), id))
+					}
+				}
+				if len(s.wantFindings(c.found)) > 0 {
+					s.wantRedriven(chronos.Query{Job: "job"}, 0)
+					s.Must(errOf(s.Redrive(s.Ctx, id)))
+					s.wantFindings(0)
+				}
+			})
+		})
+	}
+}
+
+func TestManyHalvedRunsMakeOneFindingAndNoAlarm(t *testing.T) {
+	inBoxShop(t, "a", charge, func(s *boxShop) {
+		const customers = 20
+		for i := range customers {
+			s.schedule(chronos.Cron("2 0 * * *"), fmt.Sprint(i))
+		}
+		s.AdvanceTo("00:02:30")
+		for i := range customers {
+			s.schedule(chronos.Cron("2 0 * * *").Until(rig.At("00:01:59")), fmt.Sprint(i))
+		}
+		s.AdvanceTo("03:00:00")
+		s.wantRedriven(chronos.Query{Job: "job", Error: "Schedule.Until"}, 0)
+		if n, err := s.CountExecutions(s.Ctx, chronos.Query{Job: "job", Error: "Schedule.Until"}); n != customers || err != nil {
+			s.T.Errorf("the advice lists %d runs (%v)", n, err)
+		}
+		for left := customers; left > 5; left-- {
+			f := s.wantFindings(1)[0]
+			if !strings.Contains(f.Text, fmt.Sprintf("ended %d runs of job job", left)) || f.Subject.Group != "" {
+				s.T.Fatalf("with %d runs: %+v", left, f)
+			}
+			s.Must(errOf(s.Redrive(s.Ctx, f.Subject.Execution)))
+		}
+		s.wantFindings(5)
+	})
+}
