@@ -20,6 +20,8 @@ func (o *Obligations) NeedsRepair(r *store.Reader, job, exec string, x *store.Ex
 	switch {
 	case HasFailed(x):
 		return o.failureNeedsRepair(r, exec, x)
+	case x.Reason == store.Reason_REASON_MAX_RUNS && x.Group == "" && o.debtor.Definition.Misfire != store.Misfire_MISFIRE_ALL:
+		return false, nil // an older release records that under every policy
 	case store.NeverRan(x):
 		return o.omissionNeedsRepair(r, exec, x)
 	case x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP:

@@ -162,6 +162,19 @@ func TestJobThatRunsOnceAfterTheFirstStartStaysQuiet(t *testing.T) {
 	}
 }
 
+// An older release writes the record under every policy.
+func TestRecordOfAScheduleWithoutRunsFollowsThePolicy(t *testing.T) {
+	inShop(t, oneBill, rig.Succeed, func(s shop) {
+		s.payFirstBill(hourly)
+		s.schedule(chronos.Cron("15 * * * *"), "")
+		s.wantOwed("1 new schedule")
+		job := s.MustGet("job")
+		job.Misfire = chronos.MisfireLatest
+		s.MustPut(job)
+		s.wantOwed("")
+	})
+}
+
 func TestRepairsOfAScheduleWithoutRuns(t *testing.T) {
 	for name, c := range map[string]struct {
 		repair func(shop)
