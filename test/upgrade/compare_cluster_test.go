@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
@@ -87,4 +88,48 @@ func gapWithoutVolumeIsAPause(c story.Case) {
 	for _, g := range gapsOf(c, lostVolume) {
 		skipBetween(c, g.from, g.to)
 	}
+}
+
+func outageIsNoPause(c story.Case) {
+	for _, g := range gapsOf(c, outage) {
+		applyMisfire(c, g)
+	}
+}
+
+// applyMisfire treats the due times that a gap has skipped as missed.
+func applyMisfire(c story.Case, g gap) {
+	back := g.to.Truncate(time.Minute)
+	var missed []*story.Run
+	isBusy := false // with a run from before the retirement, which has waited for the node
+	for was := range c.Runs() {
+		switch due := was.Due(); {
+		case due < g.from:
+			isBusy = isBusy || was.LastCall().Began == back
+		case due < g.to && was.Record.Reason == chronos.ReasonPaused:
+			was.Record.Status = chronos.StatusMissed
+			was.Record.Reason = chronos.ReasonCatchUp
+			missed = append(missed, was)
+		}
+	}
+	for _, was := range runsLate(c.Job.Misfire, missed) {
+		if isBusy && c.Job.Misfire != chronos.MisfireAll {
+			was.Record.Status = chronos.StatusSkipped
+			was.Record.Reason = chronos.ReasonOverlap
+		} else {
+			addCall(was, back, story.JobPayload, "")
+		}
+	}
+}
+
+// runsLate returns the missed due times that a policy chooses.
+func runsLate(policy chronos.Misfire, missed []*story.Run) []*story.Run {
+	switch {
+	case policy == chronos.MisfireSkip || len(missed) == 0:
+		return nil
+	case policy == chronos.MisfireAll:
+		return missed
+	case policy == chronos.MisfireEarliest:
+		return missed[:1]
+	}
+	return missed[len(missed)-1:]
 }

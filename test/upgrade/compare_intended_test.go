@@ -26,6 +26,7 @@ type intention struct {
 var (
 	level7 = []release{releaseOfLevel7}
 	level8 = []release{releaseOfLevel8}
+	level9 = []release{releaseOfLevel9}
 	upTo8  = []release{releaseOfLevel7, releaseOfLevel8}
 )
 
@@ -67,6 +68,7 @@ var intended = []intention{
 	{upTo8, "a new schedule that MaxRuns leaves without a run has a record", lackOfRunsIsRecorded},
 	{upTo8, "a shorter After postpones no run", shorterDelayKeepsRun},
 	{level8, "a bulk repair runs a failure whose retry has worked for the group's new schedule", passedFailureIsRepaired},
+	{level9, "Misfire applies to a gap if the node that brings the job back was only down", outageIsNoPause},
 }
 
 // addCall gives a run one more call of the work Plain, which ends the run.
