@@ -64,6 +64,8 @@ func (d *draft) placedJob(worker string, starts []Event) {
 		p.Nodes = d.Nodes
 	case changes && d.oneIn(2): // a canary brings it
 		p.Nodes = nil
+	case !changes && home == worker:
+		p.IsLate = d.oneIn(4)
 	}
 	d.placedWork(p)
 	isDefined := len(p.Nodes) > 0

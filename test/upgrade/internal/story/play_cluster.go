@@ -14,6 +14,9 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
+// lateBy is long enough for the other nodes to see that a node runs without its late jobs.
+const lateBy = 3 * time.Second
+
 // A clusterPlayer plays a story on several nodes. The player's own Scheduler is one that runs. No event falls into a call
 // of a handler, so all calls belong to the player's first life.
 type clusterPlayer struct {
@@ -103,17 +106,27 @@ func (c *clusterPlayer) start(nodes ...string) {
 	for _, node := range nodes {
 		s := c.cluster.Nodes[node]
 		defineIdle(s)
-		for _, plan := range c.story.Plans {
-			switch j := c.jobs[plan.Job.ID]; {
-			case !c.isDefined[placement{j.Job.ID, node}]:
-			case j.IsFunc:
-				s.Func(j.Job.ID, j.Job.Schedule, func(ctx context.Context) error { return c.handleFunc(ctx, s, j) })
-			default:
-				c.define(s, 0, j)
-			}
-		}
+		c.defineJobs(node, false)
 		c.cluster.Run(node)
 		c.Scheduler = s
+	}
+	time.Sleep(lateBy)
+	for _, node := range nodes {
+		c.defineJobs(node, true)
+	}
+}
+
+// defineJobs makes the calls of a node's code that come before Run, or the late ones.
+func (c *clusterPlayer) defineJobs(node string, areLate bool) {
+	s := c.cluster.Nodes[node]
+	for _, plan := range c.story.Plans {
+		switch j := c.jobs[plan.Job.ID]; {
+		case !c.isDefined[placement{j.Job.ID, node}] || j.IsLate != areLate:
+		case j.IsFunc:
+			s.Func(j.Job.ID, j.Job.Schedule, func(ctx context.Context) error { return c.handleFunc(ctx, s, j) })
+		default:
+			c.define(s, 0, j)
+		}
 	}
 }
 

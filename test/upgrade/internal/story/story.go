@@ -35,6 +35,7 @@ type Plan struct {
 	Job     chronos.Job
 	Defined bool     // by Define at each start, and not by Put at the first
 	IsFunc  bool     // of a defined job in a cluster: by Func, so without options and payload
+	IsLate  bool     // of such a job: the call comes after that of Run
 	Nodes   []string // those of a cluster that define it at their first start
 	Work    Work
 	Takes   time.Duration // about one call of the handler that skips nothing
