@@ -32,6 +32,9 @@ func TestControlFaultsOfLevel9(t *testing.T) {
 	expectFaults(t, unintended(t, cases, rows, true), map[string]fault{
 		"a due time never runs if the only node with its job is stopped for some minutes": skipsAfter(story.Stop),
 		"a due time never runs if the only node with its job is killed":                   skipsAfter(story.Kill),
+		"a job that is to run once is reported for each new schedule": func(c story.Case, was, is *story.Run) bool {
+			return c.Theme == story.Spent && was.Record.Status == "" && is.Record.Reason == chronos.ReasonMaxRuns
+		},
 	})
 }
 

@@ -65,10 +65,11 @@ var intended = []intention{
 	{level8, "no bulk repair runs what a group's pause with an actor has skipped", holidayIsNotOwed},
 	{upTo8, "under MisfireAll, the start of a new plan has a record", startOfPlanIsRecorded},
 	{level8, "a bulk repair runs the start of a new plan", startOfPlanIsOwed},
-	{upTo8, "a new schedule that MaxRuns leaves without a run has a record", lackOfRunsIsRecorded},
+	{upTo8, "a new schedule that MaxRuns leaves without a run has a record, if it is a group's or under MisfireAll", lackOfRunsIsRecorded},
 	{upTo8, "a shorter After postpones no run", shorterDelayKeepsRun},
 	{level8, "a bulk repair runs a failure whose retry has worked for the group's new schedule", passedFailureIsRepaired},
 	{level9, "Misfire applies to a gap if the node that brings the job back was only down", outageIsNoPause},
+	{level9, "a job's own new schedule that MaxRuns leaves without a run has a record only under MisfireAll", ownLackOfRunsNeedsMisfireAll},
 }
 
 // addCall gives a run one more call of the work Plain, which ends the run.

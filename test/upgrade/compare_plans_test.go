@@ -100,13 +100,24 @@ func startOfPlanIsOwed(c story.Case) {
 }
 
 func lackOfRunsIsRecorded(c story.Case) {
-	if c.Theme != story.Plans || c.Job.MaxRuns != 1 {
-		return
+	expectsRuns := c.Theme == story.Plans || c.Theme == story.Spent && c.Job.Misfire == chronos.MisfireAll
+	if expectsRuns && c.Job.MaxRuns == 1 {
+		record := lackOfRuns(c)
+		c.Was.Runs[story.DueID(record.Group, record.Due)] = &story.Run{Record: record}
 	}
+}
+
+func ownLackOfRunsNeedsMisfireAll(c story.Case) {
+	if c.Theme == story.Spent && c.Job.MaxRuns == 1 && c.Job.Misfire != chronos.MisfireAll {
+		delete(c.Was.Runs, story.DueID("", lackOfRuns(c).Due))
+	}
+}
+
+// lackOfRuns returns the record which says that MaxRuns leaves the second schedule without a run.
+func lackOfRuns(c story.Case) story.Record {
 	change := c.Events(story.Schedule)[1]
 	justBefore := change.At - time.Millisecond
-	record := story.Record{Group: change.Group, Due: justBefore, Status: chronos.StatusDropped, Reason: chronos.ReasonMaxRuns}
-	c.Was.Runs[story.DueID(record.Group, record.Due)] = &story.Run{Record: record}
+	return story.Record{Group: change.Group, Due: justBefore, Status: chronos.StatusDropped, Reason: chronos.ReasonMaxRuns}
 }
 
 func shorterDelayKeepsRun(c story.Case) {

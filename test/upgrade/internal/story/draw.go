@@ -26,6 +26,7 @@ const (
 	History       Theme = "history"       // failures and pauses under a Retention
 	Ends          Theme = "ends"          // a schedule that gets an end in the past
 	Plans         Theme = "plans"         // a customer who changes plan
+	Spent         Theme = "spent"         // a job that gets another schedule of its own after the last run that MaxRuns allows
 	Placed        Theme = "placed"        // a job that only some nodes of a cluster define
 	Parent        Theme = "parent"
 	Follower      Theme = "follower"

@@ -36,3 +36,10 @@ func (d *draft) plans() {
 		d.add(e)
 	}
 }
+
+// spent gives a job two schedules of its own after the deployments. The first has one run.
+func (d *draft) spent() {
+	d.job(Plan{Theme: Spent, Work: Plain, Takes: brief, Job: chronos.Job{Misfire: d.misfire(), MaxRuns: pick(d, 1, 1, 2)}})
+	d.add(Event{At: d.minute(115, 117), Action: Schedule, Every: 30 * time.Minute, Payload: JobPayload})
+	d.add(Event{At: d.minute(121, 124), Action: Schedule, Every: 20 * time.Minute, Payload: JobPayload})
+}

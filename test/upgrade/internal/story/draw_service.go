@@ -23,7 +23,7 @@ func (d *draft) service() {
 	d.outage(d.minute(31, 45)+20*time.Second, ends[0], pick(d, 0, 0, time.Minute, 15*time.Minute))
 	// Retention runs an hour after a start, and so only once. Otherwise one further record could change its batches.
 	d.outage(d.minute(80, 90)+20*time.Second, ends[1], pick(d, 0, 0, time.Minute, 15*time.Minute))
-	themes := []func(){d.queue, d.orders, d.orders, d.keys, d.edits, d.subscriptions, d.failures, d.switched, d.switched, d.history, d.followers, d.reconnects, d.ends, d.ends, d.plans}
+	themes := []func(){d.queue, d.orders, d.orders, d.keys, d.edits, d.subscriptions, d.failures, d.switched, d.switched, d.history, d.followers, d.reconnects, d.ends, d.ends, d.plans, d.spent}
 	for i, theme := range themes {
 		d.reseed(i + 1)
 		theme()
