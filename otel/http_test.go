@@ -15,7 +15,7 @@ func TestRequestAttributes(t *testing.T) {
 		{"PURGE", "http://example.com", "_OTHER example.com 80"},
 	} {
 		set := attribute.NewSet(requestAttributes(c.method, c.url)...)
-		value := func(name string) string { v, _ := set.Value(attribute.Key(name)); return v.Emit() }
+		value := func(name string) string { v, _ := set.Value(attribute.Key(name)); return v.String() }
 		if got := value("http.request.method") + " " + value("server.address") + " " + value("server.port"); got != c.want || value("url.full") != c.url {
 			t.Errorf("%s %s: %s", c.method, c.url, got)
 		}

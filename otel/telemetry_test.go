@@ -32,7 +32,7 @@ func labels(set attribute.Set) string {
 	}
 	var out []string
 	for _, kv := range set.ToSlice() {
-		out = append(out, string(kv.Key)+"="+kv.Value.Emit())
+		out = append(out, string(kv.Key)+"="+kv.Value.String())
 	}
 	return "{" + strings.Join(out, ",") + "}"
 }
@@ -40,7 +40,7 @@ func labels(set attribute.Set) string {
 func attr(s tracetest.SpanStub, key string) string {
 	for _, kv := range s.Attributes {
 		if string(kv.Key) == key {
-			return kv.Value.Emit()
+			return kv.Value.String()
 		}
 	}
 	return ""
