@@ -33,6 +33,7 @@ type goal struct {
 	limit          float64 // in the figure's unit; 0: timesPeer sets the limit
 	timesPeer      float64
 	peerPattern    string // regular expression for the names of the engines to compare with
+	isMemory       bool   // a miss fails the run, because a busy machine is no excuse for it
 }
 
 // benches lists all cases with their engines and goals, in the order of the table in
@@ -72,7 +73,8 @@ func speedCases() []bench {
 			engines: []engine{{name: "chronos", run: crowdChronos}, {name: "chronos-tenfold", run: crowdTenfold}},
 			goals: []goal{
 				{figure: "cpu", engine: "chronos-tenfold", timesPeer: 1.25, peerPattern: "^chronos$"},
-				{figure: "unmapped", engine: "chronos-tenfold", limit: 400}, {figure: "bystander", engine: "chronos-tenfold", limit: 1000}, // MiB; ms
+				{figure: "unmapped", engine: "chronos-tenfold", limit: 400, isMemory: true}, // MiB
+				{figure: "bystander", engine: "chronos-tenfold", limit: 1000},               // ms
 			}},
 		schedulesCase(),
 		{name: "bulk", about: "many jobs in one call or stream", mainFigure: "rate",
@@ -97,10 +99,10 @@ func overheadCases() []bench {
 	return []bench{
 		{name: "idle", about: "memory per job that waits", mainFigure: "per job",
 			engines: []engine{{name: "chronos", run: idleChronos}, {name: "robfig", run: idleRobfig}, {name: "gocron", run: idleGocron}},
-			goals:   []goal{{figure: "per job", limit: 200}, {figure: "growth", limit: 1}}}, // bytes; growth 1 is linear
+			goals:   []goal{{figure: "per job", limit: 200, isMemory: true}, {figure: "growth", limit: 1, isMemory: true}}}, // bytes; growth 1 is linear
 		{name: "empty", about: "a program with nothing to do", mainFigure: "resident",
 			engines: []engine{{name: "chronos", run: emptyChronos}, {name: "robfig", run: emptyRobfig}, {name: "gocron", run: emptyGocron}, {name: "nothing", run: emptyNothing}},
-			goals:   []goal{{figure: "resident", limit: 40}, {figure: "cpu", limit: 0.5}}}, // MiB; percent of a core
+			goals:   []goal{{figure: "resident", limit: 40, isMemory: true}, {figure: "cpu", limit: 0.5}}}, // MiB; percent of a core
 		{name: "start", about: "a program starts with many jobs: until the first fire", mainFigure: "first",
 			engines: []engine{{name: "chronos", run: startClosed}, {name: "chronos-killed", run: startKilled}, {name: "robfig", run: startRobfig}, {name: "gocron", run: startGocron}},
 			goals:   []goal{{figure: "first", engine: "chronos", limit: 1000}}}, // ms
@@ -133,7 +135,7 @@ func historyCases() []bench {
 		{name: "snapshot", about: "a snapshot of a long history while jobs fire", mainFigure: "during p99",
 			engines: []engine{{name: "chronos", run: snapshotChronos}},
 			// A snapshot may take 64 MiB more memory, and make starts twice as late.
-			goals: []goal{{figure: "extra memory", limit: 64}, {figure: "slower", limit: 2}}},
+			goals: []goal{{figure: "extra memory", limit: 64, isMemory: true}, {figure: "slower", limit: 2}}},
 		{name: "history", about: "a long history: fire cost, and one job's first page", mainFigure: "cost",
 			engines: []engine{{name: "chronos", run: historyLong}, {name: "empty", run: historyEmpty}},
 			goals: []goal{

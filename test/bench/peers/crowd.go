@@ -57,7 +57,7 @@ func (c *child) measureCrowd(n int, book booking) error {
 	if time.Until(due) < time.Second {
 		return errors.Join(errors.New("the jobs were not stored in time"), stop())
 	}
-	cpuTime, memory := processorTime(), watchMemory(50*time.Millisecond)
+	cpuTime, memory := processorTime(), watchMemory()
 	ctx, cancel := context.WithDeadline(c.ctx, due.Add(time.Minute+time.Duration(n)*time.Millisecond))
 	defer cancel()
 	awaitCount(ctx, &counter.ran, n)

@@ -205,7 +205,7 @@ func (d *day31) measureTogether() error {
 		return err
 	}
 	d.next.Store(due.UnixNano())
-	began, before, memory := spentSoFar(), d.s.Status(), watchMemory(50*time.Millisecond)
+	began, before, memory := spentSoFar(), d.s.Status(), watchMemory()
 	lastStart := d.runCrowd()
 	err := d.awaitRemoval()
 	latest := max(d.latest.Load(), d.clock.Now().UnixNano()-d.next.Load())

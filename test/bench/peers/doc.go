@@ -23,5 +23,6 @@
 //
 // Each measurement counts what really ran, and compares it with what should have
 // and with what the engine recorded. One whose counts differ is refused, and the
-// program fails.
+// program fails. It also fails if Chronos misses a goal for memory, except with
+// -short. Other goals depend on the machine, and are only printed.
 package main

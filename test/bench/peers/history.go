@@ -198,7 +198,7 @@ func snapshotChronos(c *child) error {
 		return err
 	}
 	time.Sleep(c.Settings.Sizes.Warm)
-	memory := watchMemory(20 * time.Millisecond)
+	memory := watchMemory()
 	err = impact.provokeSnapshots(c, s)
 	samples := memory.end()
 	if err := errors.Join(err, stop()); err != nil {

@@ -29,7 +29,7 @@ func mailsCase() bench {
 	return bench{
 		name: "mails", about: "a month of mails with keys, and empty handlers: the folder, or River's table with its indexes", mainFigure: "disk", ratioTo: "river",
 		engines: []engine{{name: "chronos", run: mailsChronos}, {name: "river", needs: needPostgres, run: mailsRiver}},
-		goals:   []goal{{figure: "disk", timesPeer: 1, peerPattern: "^river$"}, {figure: "peak", limit: 200}}, // MiB
+		goals:   []goal{{figure: "disk", timesPeer: 1, peerPattern: "^river$"}, {figure: "peak", limit: 200, isMemory: true}}, // MiB
 	}
 }
 
@@ -85,7 +85,7 @@ func mailsChronos(c *child) error {
 	if err != nil {
 		return err
 	}
-	memory := watchMemory(100 * time.Millisecond)
+	memory := watchMemory()
 	count, err := c.measureMails(&p, func(mails []mail) error {
 		_, err := queue.TriggerAll(c.ctx, mails, func(m mail) chronos.TriggerRequest {
 			return chronos.TriggerRequest{Key: m.ID, Group: fmt.Sprint("customer/", m.Customer)}

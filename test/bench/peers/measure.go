@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -63,13 +64,33 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 	if err := r.write(report{m, s, r.outcomes, verdicts}); err != nil {
 		return err
 	}
+	return errors.Join(r.checkOutcomes(), r.checkMemoryGoals(verdicts))
+}
+
+// checkOutcomes returns an error if a measurement was refused, or if there was none.
+func (r *run) checkOutcomes() error {
 	if len(r.refused) > 0 {
 		return fmt.Errorf("%d of %d measurements do not count:\n  %s", len(r.refused), len(r.outcomes), strings.Join(r.refused, "\n  "))
 	}
 	if len(r.outcomes) == 0 {
-		return fmt.Errorf("no case matches %q with an engine that matches %q", s.Cases, s.Engines)
+		return fmt.Errorf("no case matches %q with an engine that matches %q", r.settings.Cases, r.settings.Engines)
 	}
 	return nil
+}
+
+// checkMemoryGoals returns an error that names each missed goal for memory. The figures of -short mean nothing, so
+// they miss none.
+func (r *run) checkMemoryGoals(verdicts []verdict) error {
+	if r.settings.Short {
+		return nil
+	}
+	var missed []error
+	for _, v := range verdicts {
+		if v.IsMemory && v.Known && !v.Met {
+			missed = append(missed, fmt.Errorf("the case %s needs too much memory: goal %s", v.Case, v.Text))
+		}
+	}
+	return errors.Join(missed...)
 }
 
 // measureAll runs all measurements in order, with -parallel some at once.

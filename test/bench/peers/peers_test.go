@@ -191,6 +191,29 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+// TestMissedMemoryGoalFails: of all goals, only those for memory fail a run.
+func TestMissedMemoryGoalFails(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		figure figure
+		short  bool
+		fails  bool
+	}{
+		{name: "mails", figure: figure{"peak", 200, "MiB"}},
+		{name: "mails", figure: figure{"peak", 201, "MiB"}, fails: true},
+		{name: "mails", figure: figure{"peak", 201, "MiB"}, short: true},
+		{name: "empty", figure: figure{"resident", 41, "MiB"}, fails: true},
+		{name: "empty", figure: figure{"cpu", 100, "%"}},
+		{name: "schedules", figure: figure{"unmapped", 1000, "MiB"}}, // its peer takes no part
+	} {
+		o := &outcome{Case: c.name, Engine: "chronos", Controls: []control{{"x", 1, 1}}, Figures: []figure{c.figure}}
+		r := &run{settings: settings{Short: c.short}}
+		if err := r.checkMemoryGoals(judge([]*outcome{o})); (err != nil) != c.fails {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 // TestGoalsNameEngines: a goal whose peers do not exist would never be judged.
 func TestGoalsNameEngines(t *testing.T) {
 	for _, b := range benches() {

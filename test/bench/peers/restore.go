@@ -104,7 +104,7 @@ func (c *child) measureRestore(s *scheduler, path string) (time.Duration, error)
 		return 0, err
 	}
 	defer file.Close()
-	began, cpuTime, memory := time.Now(), processorTime(), watchMemory(50*time.Millisecond)
+	began, cpuTime, memory := time.Now(), processorTime(), watchMemory()
 	if err := s.Restore(c.ctx, file); err != nil {
 		return 0, err
 	}

@@ -15,7 +15,7 @@ func schedulesCase() bench {
 	return bench{name: "schedules", about: "a crowd of customers with payloads: groups of one job, or a job for each", mainFigure: "rate",
 		engines: []engine{{name: "chronos", run: digestsAsGroups}, {name: "jobs", run: digestsAsJobs}},
 		goals: []goal{
-			{figure: "rate", higherIsBetter: true, timesPeer: 1 / 1.25, peerPattern: jobs}, {figure: "unmapped", timesPeer: 1, peerPattern: jobs},
+			{figure: "rate", higherIsBetter: true, timesPeer: 1 / 1.25, peerPattern: jobs}, {figure: "unmapped", timesPeer: 1, peerPattern: jobs, isMemory: true},
 			{figure: "stored", timesPeer: 1, peerPattern: jobs}, {figure: "disk", timesPeer: 1, peerPattern: jobs},
 		}}
 }

@@ -14,6 +14,7 @@ type verdict struct {
 	Value, Bound         float64
 	Met                  bool
 	Known                bool // false: who it is compared with took no part
+	IsMemory             bool
 	Text                 string
 }
 
@@ -81,7 +82,7 @@ func (g goal) judge(name string, rs []row) (verdict, bool) {
 	if g.engine != "" {
 		ours = regexp.MustCompile("^" + regexp.QuoteMeta(g.engine) + "$")
 	}
-	v := verdict{Case: name, Figure: g.figure, Bound: g.limit}
+	v := verdict{Case: name, Figure: g.figure, Bound: g.limit, IsMemory: g.isMemory}
 	var ok bool
 	if v.Engine, v.Value, ok = g.findBest(rs, ours, g.figure); !ok {
 		return v, false

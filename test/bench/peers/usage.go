@@ -78,10 +78,15 @@ type sample struct {
 	resident, anonymous int64 // KiB
 }
 
+// sampleEvery is short, because the buffers of a compaction come and go within a fraction of a second.
+const sampleEvery = 20 * time.Millisecond
+
 // watchMemory notes again and again how much memory this process uses, until end is called.
-func watchMemory(every time.Duration) *watch {
+func watchMemory() *watch {
 	w := &watch{stop: make(chan struct{})}
 	w.done.Go(func() {
+		tick := time.NewTicker(sampleEvery)
+		defer tick.Stop()
 		for {
 			all, own := residentMemory()
 			w.mu.Lock()
@@ -90,7 +95,7 @@ func watchMemory(every time.Duration) *watch {
 			select {
 			case <-w.stop:
 				return
-			case <-time.After(every):
+			case <-tick.C:
 			}
 		}
 	})
