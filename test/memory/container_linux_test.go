@@ -5,8 +5,6 @@ package memory
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -30,8 +28,7 @@ func TestSmallContainer(t *testing.T) {
 			}
 			group, err := memorygroup.New(t, 128)
 			check(t, err)
-			child := exec.CommandContext(t.Context(), "sh", "-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(group, "cgroup.procs"),
-				os.Args[0], "-test.run", t.Name(), "-scale=1")
+			child := memorygroup.Command(t.Context(), group, os.Args[0], "-test.run", t.Name(), "-scale=1")
 			child.Env = append(os.Environ(), argumentEnv+"="+t.TempDir(), "GOMEMLIMIT=", "GOGC=")
 			out, err := child.CombinedOutput()
 			t.Logf("%s", out)

@@ -2,9 +2,12 @@
 package memorygroup
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -40,4 +43,23 @@ func New(t testing.TB, mib int) (string, error) {
 	})
 	_ = os.WriteFile(filepath.Join(group, swap), []byte("0"), 0) // a system without swap may lack the file
 	return group, os.WriteFile(filepath.Join(group, limit), fmt.Append(nil, mib<<20), 0)
+}
+
+// Command returns a command that enters a group before the program starts, so that the program sees the limit from
+// its first instruction on.
+func Command(ctx context.Context, group, program string, args ...string) *exec.Cmd {
+	shell := []string{"-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(group, "cgroup.procs"), program}
+	return exec.CommandContext(ctx, "sh", append(shell, args...)...)
+}
+
+// Kills returns how many processes of a group the kernel has killed for their memory.
+func Kills(group string) (int, error) {
+	for _, file := range []string{"memory.events", "memory.oom_control"} { // of versions 2 and 1
+		text, _ := os.ReadFile(filepath.Join(group, file))
+		if _, rest, found := strings.Cut(string(text), "\noom_kill "); found {
+			count, _, _ := strings.Cut(rest, "\n")
+			return strconv.Atoi(count)
+		}
+	}
+	return 0, fmt.Errorf("the control group %s does not count its kills", group)
 }
