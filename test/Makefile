@@ -92,6 +92,19 @@ memory: # peak memory with real payloads: queues, failures, a restore and a join
 small-container: # backlogs of small and of the largest payloads in 128 MiB; needs the right to make a control group
 	$(GO) test ./memory -tags campaign -count=1 -v -run TestSmallContainer
 
+# The manual's queue of mails, with a history of MAILS. CONTAINERS has sizes in MiB. The data is not in /tmp, which is
+# often in memory, where it would count for the container.
+MAILS      ?= 1200000
+CONTAINERS ?= 128 256 384 512
+
+QUEUE = TMPDIR=$${TMPDIR:-/var/tmp} $(GO) test ./memory -tags campaign -count=1 -timeout 4h -v -mails $(MAILS)
+
+.PHONY: containers history-peak
+containers: # in each container, with a backup, an erasure, a kill and a join; needs the right to make a control group
+	$(QUEUE) -run TestContainers -containers '$(CONTAINERS)'
+history-peak: # its peak memory and its folder without a container; fails above 200 MiB
+	$(QUEUE) -run TestHistoryPeak
+
 DAYS ?= 365
 .PHONY: year
 year: # a service with default options on a volume of 1 GiB, for DAYS (30 or more) virtual days; "go test" has a small one

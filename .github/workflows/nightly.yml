@@ -28,6 +28,7 @@ jobs:
           - race
           - crash powercut disks stops memory soak
           - compressed
+          - containers
           - cluster failover load upgrade compare
           - rollouts
           - backups

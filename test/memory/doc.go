@@ -1,3 +1,4 @@
-// Package memory measures the peak memory of a process with real payloads, without mapped files and without
-// GOMEMLIMIT. "make memory" runs the tests, on Linux.
+// Package memory measures the peak memory of a process with real payloads or a long history, without mapped files and
+// without GOMEMLIMIT, and runs such processes in containers. "make memory", "make small-container", "make containers"
+// and "make history-peak" run the tests, on Linux.
 package memory

@@ -28,7 +28,7 @@ func withinMemory(t *testing.T, limitMiB int, prepare func() string, work func(a
 	}
 	if argument := os.Getenv(argumentEnv); argument != "" {
 		peak := peakDuring(func() { work(argument) })
-		fmt.Printf("peak %d MiB, written %d MB\n", peak, procField("io", "write_bytes")/1e6)
+		fmt.Printf("peak %d MiB, written %d MB\n", peak, procField("self/io", "write_bytes")/1e6)
 		if peak == 0 || peak > limitMiB {
 			t.Errorf("the limit is %d MiB", limitMiB)
 		}
@@ -49,7 +49,7 @@ func peakDuring(work func()) int {
 	peak := make(chan int)
 	go func() {
 		for most := 0; ; {
-			most = max(most, procField("status", "RssAnon")>>10)
+			most = max(most, procField("self/status", "RssAnon")>>10)
 			select {
 			case peak <- most:
 				return
@@ -61,9 +61,9 @@ func peakDuring(work func()) int {
 	return <-peak
 }
 
-// procField returns a number that Linux reports about this process, or 0.
+// procField returns a number from a file below /proc, or 0.
 func procField(file, name string) (n int) {
-	text, _ := os.ReadFile("/proc/self/" + file)
+	text, _ := os.ReadFile("/proc/" + file)
 	_, rest, _ := strings.Cut(string(text), "\n"+name+":")
 	_, _ = fmt.Sscan(rest, &n)
 	return n
