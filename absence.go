@@ -59,7 +59,8 @@ func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put) {
 	}
 	from := timeFrom(skipped.From).Format(time.RFC3339Nano)
 	to := timeFrom(skipped.To).Format(time.RFC3339Nano)
+	command := fmt.Sprintf("chronos redrive %s --all --never-ran --status skipped --due-from %s --due-to %s", put.Job, from, to)
 	s.log.Warn("chronos: a job has returned to the program; skipped the due times of its absence",
 		"job", put.Job, "count", skipped.Count, "from", from, "to", to,
-		"advice", fmt.Sprintf("if they must run, call RedriveAll with Query.NeverRan, or: chronos redrive %s --all --never-ran --due-from %s --due-to %s", put.Job, from, to))
+		"advice", "if they must run, call RedriveAll with this Job, From and To, NeverRan and StatusSkipped, or: "+command)
 }

@@ -173,8 +173,9 @@ func TestAbsenceIsAPause(t *testing.T) {
 }
 
 func TestLogWarnsOfTheDueTimesThatAnAbsenceSkips(t *testing.T) {
-	const warning = `job=job count=2 from=2000-01-01T01:00:00Z to=2000-01-01T02:00:00Z advice="if they must run, call RedriveAll with ` +
-		`Query.NeverRan, or: chronos redrive job --all --never-ran --due-from 2000-01-01T01:00:00Z --due-to 2000-01-01T02:00:00Z"`
+	const warning = `job=job count=2 from=2000-01-01T01:00:00Z to=2000-01-01T02:00:00Z advice="if they must run, call RedriveAll with this ` +
+		`Job, From and To, NeverRan and StatusSkipped, or: ` +
+		`chronos redrive job --all --never-ran --status skipped --due-from 2000-01-01T01:00:00Z --due-to 2000-01-01T02:00:00Z"`
 	for name, c := range map[string]struct {
 		pause   *chronos.PauseOptions
 		absence time.Duration
@@ -199,6 +200,23 @@ func TestLogWarnsOfTheDueTimesThatAnAbsenceSkips(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An operator's pause has skipped 01:00, and the customer has missed 02:00 and 03:00.
+func TestAdviceAfterAnAbsenceRunsOnlyItsDueTimes(t *testing.T) {
+	inProgram(t, chronos.Job{Schedule: hourly}, rig.Succeed, func(p *program) {
+		p.pauseUntil("01:30:00")
+		p.AdvanceTo("01:40:00")
+		p.of("ada").schedule(hourly, "1")
+		p.rollBack(150 * time.Minute)
+		p.wantSuccesses(1)
+		if log := p.log.String(); !strings.Contains(log, "count=3 from=2000-01-01T02:00:00Z to=2000-01-01T04:00:00Z") {
+			p.T.Fatalf("the log is:\n%s", log)
+		}
+		advised := chronos.Query{Job: "job", From: rig.At("02:00:00"), To: rig.At("04:00:00"), NeverRan: true, Status: []chronos.Status{chronos.StatusSkipped}}
+		p.wantRedriven(advised, 3)
+		p.wantSuccesses(4)
+	})
 }
 
 func TestJobReturnsWithAnotherSchedule(t *testing.T) {
