@@ -256,21 +256,34 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 			return err
 		}
 		hasWork, err := hasWorkToKeep(r, id, job.StoredJob, s.isOfCode(job.Job.Definition))
-		job.removable = !hasWork
+		if err != nil {
+			return err
+		}
 		if hasWork {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
+			return nil
 		}
+		mayReturn, err := someNodeEndedBeforeRun(r)
+		job.removable = !mayReturn
 		return err
 	})
 	return job, err
 }
 
-// someNodeMayRun reports whether a node can run a job, or has not yet said which handlers it has.
+// someNodeMayRun reports whether a node can run a job, or may still be registering its handlers.
 func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (found bool, err error) {
 	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
 		mayStillRegister := s.now().Sub(time.Unix(0, node.At)) < registrationGrace
-		mayHaveEndedBeforeRun := node.Expired && len(node.Handlers) == 0
-		found = canRun(node, def) || mayStillRegister || mayHaveEndedBeforeRun
+		found = canRun(node, def) || mayStillRegister
+		return !found, nil
+	})
+	return found, err
+}
+
+// someNodeEndedBeforeRun reports whether a node is down, and has not said in its last life which handlers it has.
+func someNodeEndedBeforeRun(r *store.Reader) (found bool, err error) {
+	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
+		found = node.Expired && len(node.Handlers) == 0
 		return !found, nil
 	})
 	return found, err

@@ -635,20 +635,25 @@ func TestWorkWaitsForANodeThatEndedBeforeRun(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		code{"shared"}.define(c.Nodes["a"])
 		c.Nodes["c"].Func("of-c", chronos.Every(time.Hour), func(context.Context) error { return chronos.RetryAfter(time.Hour, nil) })
+		queue := chronos.Define(c.Nodes["c"], chronos.Job{ID: "queue"}, noOrder)
+		_, queueErr := queue.Trigger(t.Context(), order{}, chronos.TriggerRequest{At: time.Now().Add(time.Hour)})
 		x, err := c.Nodes["c"].Trigger(t.Context(), "of-c", chronos.TriggerRequest{})
-		if err != nil {
+		if err = errors.Join(err, queueErr); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
 		c.Close("c")
 		c.Open("c")
 		c.Kill("c")
-		time.Sleep(4 * time.Minute)
+		time.Sleep(13 * time.Minute) // a queue waits ten minutes for a replacement of its node
+		if trouble := c.Nodes["a"].Status().Trouble; trouble["queue"] == "" {
+			t.Errorf("the stuck queue is not reported: %v", trouble)
+		}
 		if x, err = c.Nodes["a"].Execution(t.Context(), x.ID); err != nil || x.Status == chronos.StatusCanceled {
 			t.Errorf("while c is down: %s (%v)", rig.RecordText(x), err)
 		}
 		code{"shared"}.deploy(c, "c")
 		time.Sleep(3 * time.Minute)
-		wantStored(c, "when c runs without the job", "shared")
+		wantStored(c, "when c runs without the job", "queue/retiring", "shared")
 	})
 }
