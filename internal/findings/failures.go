@@ -66,6 +66,7 @@ func (l *look) checkFailure(x *execution) {
 		l.noteCasualty(x, failed)
 	}
 	if !needsRepair {
+		l.checkFailedBeyondEnd(x)
 		return
 	}
 	f.hasOtherErrors = f.hasOtherErrors || (f.count > 0 && ledger.PatternOf(x.Execution) != f.pattern)

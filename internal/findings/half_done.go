@@ -3,10 +3,11 @@ package findings
 import (
 	"time"
 
+	"github.com/chronos-go/chronos/internal/until"
 	"github.com/chronos-go/chronos/store"
 )
 
-// A run is half done if Schedule.Until has canceled it after it had stored some work. Its next step may ship what the
+// A run is half done if Schedule.Until has ended it, or its repair, after it had stored some work. Its next step may ship what the
 // customer has paid for, or charge one who has left. Only a person can tell, so the finding has no bulk repair.
 
 // halfDoneRuns are those of one job.
@@ -26,7 +27,21 @@ func (l *look) canceledRuns() list {
 	return all
 }
 
-// checkEndedByUntil counts a run that Until has canceled, if it is half done.
+// checkFailedBeyondEnd counts a half-done run whose failure Until has taken out of the other findings.
+func (l *look) checkFailedBeyondEnd(x *execution) {
+	if !x.HasCheckpoint || x.Dismissed || !store.IsForDueTime(x.Execution) {
+		return
+	}
+	end := until.OfJob(x.job.def)
+	if x.Group != "" {
+		end = until.OfGroup(l.groupSchedule(x))
+	}
+	if end.Excludes(x.Due) {
+		l.checkEndedByUntil(x)
+	}
+}
+
+// checkEndedByUntil counts a run that lies beyond the end of its schedule, if it is half done.
 func (l *look) checkEndedByUntil(x *execution) {
 	if !x.HasCheckpoint || l.hasLasted(x.EndedAt, halfDoneFor) {
 		return

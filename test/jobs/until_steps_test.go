@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -161,6 +162,27 @@ func TestWhichCanceledRunsAreHalfDone(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Until takes a failure out of the finding about failures, also if only the last step is missing.
+func TestFailedRunBeyondUntilIsHalfDone(t *testing.T) {
+	chargeAndFail := func(ctx context.Context) error { return errors.Join(charge(ctx), rig.ErrBoom) }
+	for _, group := range []string{"", "a"} {
+		inBoxShop(t, group, chargeAndFail, func(s *boxShop) {
+			s.AdvanceTo("00:03:00")
+			s.leave()
+			id := s.wantFindings(1)[0].Subject.Execution
+			time.Sleep(48 * time.Hour)
+			s.wantFindings(1)
+			s.Must(s.Dismiss(s.Ctx, id))
+			s.wantFindings(0)
+		})
+	}
+	inBoxShop(t, "a", chargeAndFail, func(s *boxShop) {
+		s.AdvanceTo("00:03:00")
+		s.Must(s.Unschedule(s.Ctx, "job", "a"))
+		s.wantFindings(0)
+	})
 }
 
 func TestManyHalvedRunsMakeOneFindingAndNoAlarm(t *testing.T) {
