@@ -65,3 +65,13 @@ func TestStatusCountsPostponedItems(t *testing.T) {
 		terminalOf(r.T, r.Scheduler).says(exitDone, "status", "0 running, 3 waiting (3 postponed)")
 	})
 }
+
+func TestHalfDoneRunDoesNotConcernOtherCustomers(t *testing.T) {
+	halfDone := finding{Code: "dropped"}
+	halfDone.Subject.Group = "ada"
+	for group, want := range map[string]bool{"ada": true, "bob": false} {
+		if got := halfDone.concernsRun(run{ID: "box:1", Group: group, Status: "skipped"}); got != want {
+			t.Errorf("for a skipped run of %s: %v", group, got)
+		}
+	}
+}

@@ -171,10 +171,10 @@ func TestFailedRunBeyondUntilIsHalfDone(t *testing.T) {
 		inBoxShop(t, group, chargeAndFail, func(s *boxShop) {
 			s.AdvanceTo("00:03:00")
 			s.leave()
-			id := s.wantFindings(1)[0].Subject.Execution
+			s.wantFindings(1)
 			time.Sleep(48 * time.Hour)
 			s.wantFindings(1)
-			s.Must(s.Dismiss(s.Ctx, id))
+			s.Must(errOf(s.DismissAll(s.Ctx, chronos.Query{Job: "job"})))
 			s.wantFindings(0)
 		})
 	}

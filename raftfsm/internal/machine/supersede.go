@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"fmt"
+
 	"github.com/chronos-go/chronos/store"
 )
 
