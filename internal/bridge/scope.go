@@ -33,13 +33,17 @@ type Scope struct {
 	// Request makes Put, DeleteWith, Trigger and TriggerAll take effect once for all copies of a request. The bulk calls
 	// leave items that are newer than it.
 	Request *Request
-	// Bounds limit the memory of calls. Each request to the HTTP API has them, by which the log tells its pauses from the program's.
+	// Bounds limit the memory of calls. Only the HTTP API sets them; see IsHTTPRequest.
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.
 	Passed *PassedEntries
 	// Phases, unless it is nil, gets the numbers of the unfinished executions that CountExecutions counts.
 	Phases *PhaseCounts
 }
+
+// IsHTTPRequest reports whether the call comes through the HTTP API. Every release of chronoshttp that has Bounds gives them to
+// each request, and nothing else sets them. A field of its own would stay unset if a program upgrades only the root module.
+func (s Scope) IsHTTPRequest() bool { return s.Bounds != nil }
 
 type scopeKey struct{}
 
