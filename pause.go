@@ -91,7 +91,8 @@ func (s *Scheduler) notePause(by logging.Pauser, before *store.Schedule, out com
 	switch pause := out.Cmd.GetPause(); {
 	case pause == nil || out.Err != nil:
 	case pause.Until == 0:
-		s.eventLog.NotePauseWithoutEnd(pause.Job, by, out.Res.Changed, s.now())
+		call := logging.PauseCall{By: by, Note: out.Cmd.Note, HoldsAll: pause.HoldAll, Changed: out.Res.Changed, At: s.now()}
+		s.eventLog.NotePauseWithoutEnd(pause.Job, call)
 	case out.Res.Changed:
 		s.eventLog.NotePauseWithEnd(pause.Job, by, before, timeFrom(pause.Until))
 	}
@@ -211,6 +212,9 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 		// A job that has only paused itself must learn of the request, or its return to the code would resume it.
 		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPausedFrom != 0 },
 		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
+		skipped: func(id string) { // the caller relies on the pause that the job has
+			s.notePause(pauserOf(ctx, c), nil, commit.Outcome{Cmd: o.command(id), Res: &raftfsm.Result{}})
+		},
 	})
 }
 
@@ -224,6 +228,7 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	return s.setPaused(ctx, c, sel, pauseChange{
 		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
 		command: s.resumeCommand,
+		skipped: func(string) {},
 	})
 }
 
@@ -233,6 +238,7 @@ type pauseChange struct {
 	needs   commit.Need
 	changes func(*store.Schedule) bool // reports whether the command would change a job in this state
 	command func(id string, old planner.StoredJob) (*raftfsm.Command, error)
+	skipped func(id string) // learns of each selected job that needs no command
 }
 
 // selectedMax is how many jobs setPaused has in memory: enough to keep the batches in flight.
@@ -251,10 +257,12 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		if err := s.begin(ctx); err != nil {
 			return n, c.Fail(err)
 		}
+		var skipped []string
 		err := s.view(func(r *store.Reader) (err error) {
 			from, more, err = eachSelected(r, sel, from, func(id string, rec *store.Job) error {
 				st, err := r.Schedule(id)
 				if err != nil || !p.changes(st) {
+					skipped = append(skipped, id)
 					return err
 				}
 				old, err := planner.StoredJobOf(r, id, rec, st)
@@ -267,6 +275,9 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		})
 		if err != nil {
 			return n, c.Fail(err)
+		}
+		for _, id := range skipped {
+			p.skipped(id)
 		}
 		if (len(ids) < selectedMax && size < commit.BatchBytes && more) || len(ids) == 0 {
 			continue

@@ -66,6 +66,7 @@ type Log struct {
 	retries        map[string]plainRetry    // by job
 	warned         map[jobWarning]bool      // see WarnOnce
 	namelessPauses map[string]namelessPause // by job
+	pauseCalls     map[string]pauseCalls    // by job
 	outage         outage
 	bulk           bulk
 }
@@ -75,7 +76,7 @@ func New(cfg Config) *Log {
 	return &Log{
 		cfg: cfg, writer: newWriter(cfg.Logger), missingWatcher: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
 		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{}, advised: map[string]bool{}, retries: map[string]plainRetry{},
-		warned: map[jobWarning]bool{}, namelessPauses: map[string]namelessPause{},
+		warned: map[jobWarning]bool{}, namelessPauses: map[string]namelessPause{}, pauseCalls: map[string]pauseCalls{},
 	}
 }
 

@@ -37,6 +37,14 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 		_, err := r.PauseAll(r.Ctx, nil, "")
 		r.Must(err)
 	}
+	stopAllAsAda := func(r *rig.Node) {
+		_, err := r.PauseAll(chronos.WithActor(r.Ctx, "ada"), nil, "")
+		r.Must(err)
+	}
+	hold := func(r *rig.Node) {
+		r.Must(r.PauseWith(chronos.WithActor(r.Ctx, "app"), "job", chronos.PauseOptions{HoldAll: true}))
+	}
+	later := func(*rig.Node) { time.Sleep(time.Second) }
 	waitAll := func(r *rig.Node) {
 		_, err := r.PauseAllWith(r.Ctx, nil, forAnHour())
 		r.Must(err)
@@ -71,7 +79,16 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 		"another actor":                       {[]step{stop("ada"), wait("bob")}, "ada"},
 		"an actor replaces a nameless one":    {[]step{stop(""), wait("bob")}, "(no actor)"},
 		"a nameless one of another process":   {[]step{stop(""), restart, wait("")}, "(no actor)"},
-		"an operator has joined a pause":      {[]step{stop(""), stop("ada"), wait("")}, "(no actor)"},
+		"an operator has joined a pause":      {[]step{stop(""), stop("ada"), wait("")}, "ada"},
+		"ada has joined an actor's pause":     {[]step{stop("app"), stop("ada"), wait("app")}, "ada"},
+		"ada has joined with PauseAll":        {[]step{stop("app"), stopAllAsAda, wait("app")}, "ada"},
+		"a nameless caller has joined":        {[]step{stop("app"), stop(""), wait("app")}, "(no actor)"},
+		"the actor repeats a joined pause":    {[]step{stop("app"), stop("ada"), stop("app"), stop("app"), wait("app")}, "ada"},
+		"the actor holds a joined pause":      {[]step{stop("app"), stop("ada"), hold, wait("app")}, "ada"},
+		"the actor repeats its own pause":     {[]step{stop("app"), stop("app"), wait("app")}, ""},
+		"a joined pause that is over":         {[]step{stop("app"), stop("ada"), resume, stop("app"), wait("app")}, ""},
+		"a hold after a pause that is over":   {[]step{stop("ada"), resume, later, hold, wait("app")}, ""},
+		"ada has joined in another process":   {[]step{stop("app"), stop("ada"), restart, wait("app")}, ""},
 		"PauseUntil":                          {[]step{stop("ada"), deprecated}, "ada"},
 		"PauseAllWith":                        {[]step{stop("ada"), waitAll}, "ada"},
 		"the pause after a failure":           {[]step{run("fail"), wait("")}, "chronos"},
@@ -127,5 +144,19 @@ func TestFollowerWarnsOfAReplacedPause(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		wantLines(t, book.about(replacedPause), "WARN "+replacedPause+
 			"; the job will resume by itself actor=bob job=job pause_note=it charges twice paused_by=ada until=2000-01-01 01:00:00 +0000 UTC")
+	})
+}
+
+func TestWarningHasTheNoteOfAJoinedPause(t *testing.T) {
+	t.Parallel()
+	var book logbook
+	rig.InMemory(t, chronos.Options{Logger: book.logger("")}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		app := chronos.WithActor(r.Ctx, "app")
+		r.Must(r.Pause(app, "job", "429"))
+		r.Must(r.Pause(chronos.WithActor(r.Ctx, "ada"), "job", "it charges twice"))
+		r.Must(r.PauseWith(app, "job", chronos.PauseOptions{Until: rig.At("01:00:00")}))
+		wantLines(t, book.about(replacedPause), "WARN "+replacedPause+
+			"; the job will resume by itself actor=app job=job pause_note=it charges twice paused_by=ada until=2000-01-01 01:00:00 +0000 UTC")
 	})
 }
