@@ -65,19 +65,18 @@ func (o OfJob) putCommand(series *planner.SeriesReader, req Request) (*raftfsm.C
 	if err != nil {
 		return nil, err
 	}
-	keepsTimes := s.Record.GetTiming().GetSchedule() == req.Timing.Schedule
-	if keepsTimes && !s.Retired() {
+	if s.Record.GetTiming().GetSchedule() == req.Timing.Schedule && !s.Retired() {
 		if old, err := payloadOf(series.Reader, s); err != nil || bytes.Equal(old, req.Payload) {
 			return nil, err
 		}
-	}
-	if err := o.usedUp.noteCommand(series.Reader, s, keepsTimes); err != nil {
-		return nil, err
 	}
 	body, err := s.Edit(series.Reader, o.Schedules, req.Timing, now)
 	if err != nil {
 		return nil, err
 	}
 	body.Payload = req.Payload
+	if err := o.usedUp.noteCommand(series.Reader, s, body); err != nil {
+		return nil, err
+	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_ScheduleGroup{ScheduleGroup: body}}, nil
 }

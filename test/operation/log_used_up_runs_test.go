@@ -7,7 +7,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-const usedUpRuns = "Schedule has changed only the payload of a group that has used up MaxRuns"
+const usedUpRuns = "Schedule has changed the payload of a group that has used up MaxRuns"
 
 func TestLogWarnsOfANewPayloadBeyondMaxRuns(t *testing.T) {
 	t.Parallel()
@@ -16,6 +16,10 @@ func TestLogWarnsOfANewPayloadBeyondMaxRuns(t *testing.T) {
 		_, err := r.Schedule(r.Ctx, "job", group, s, []byte(payload))
 		r.Must(err)
 	}
+	edit := func(s chronos.Schedule, payload string) func(*rig.Node) {
+		return func(r *rig.Node) { schedule(r, "ada", s, payload) }
+	}
+	berlin := hourly.In(rig.Zone("Europe/Berlin"))
 	for name, c := range map[string]struct {
 		at        string
 		change    func(*rig.Node)
@@ -41,10 +45,19 @@ func TestLogWarnsOfANewPayloadBeyondMaxRuns(t *testing.T) {
 			r.Must(r.Unschedule(r.Ctx, "job", "ada"))
 			schedule(r, "ada", hourly, "invoice 2")
 		}, false, 2},
-		"another group":                {"02:30:00", func(r *rig.Node) { schedule(r, "ada/2", hourly, "invoice 2") }, false, 2},
-		"the same payload":             {"02:30:00", func(r *rig.Node) { schedule(r, "ada", hourly, "invoice 1") }, false, 0},
-		"a run is left":                {"01:30:00", func(r *rig.Node) { schedule(r, "ada", hourly, "invoice 2") }, false, 1},
-		"other times, a finding's job": {"02:30:00", func(r *rig.Node) { schedule(r, "ada", chronos.Cron("5 * * * *"), "invoice 2") }, false, 0},
+		"another zone":   {"02:30:00", edit(berlin, "invoice 2"), true, 0},
+		"an earlier end": {"02:30:00", edit(hourly.Until(rig.At("20:00:00")), "invoice 2"), true, 0},
+		"an earlier end, during a pause": {"02:30:00", func(r *rig.Node) {
+			r.Must(r.Pause(r.Ctx, "job", ""))
+			schedule(r, "ada", hourly.Until(rig.At("20:00:00")), "invoice 2")
+		}, true, 0},
+		"another zone, the same payload":  {"02:30:00", edit(berlin, "invoice 1"), false, 0},
+		"an end that has passed":          {"02:30:00", edit(hourly.Until(rig.At("02:15:00")), "canceled"), false, 0},
+		"an end before the next due time": {"02:30:00", edit(hourly.Until(rig.At("02:45:00")), "canceled"), false, 0},
+		"another group":                   {"02:30:00", func(r *rig.Node) { schedule(r, "ada/2", hourly, "invoice 2") }, false, 2},
+		"the same payload":                {"02:30:00", func(r *rig.Node) { schedule(r, "ada", hourly, "invoice 1") }, false, 0},
+		"a run is left":                   {"01:30:00", func(r *rig.Node) { schedule(r, "ada", hourly, "invoice 2") }, false, 1},
+		"other times, a finding's job":    {"02:30:00", func(r *rig.Node) { schedule(r, "ada", chronos.Cron("5 * * * *"), "invoice 2") }, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var book logbook

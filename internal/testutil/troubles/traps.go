@@ -31,7 +31,7 @@ var Traps = []Trap{
 		s.Must(s.PauseWith(s.Ctx, "sync", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
 		s.Pass(time.Minute)
 	}},
-	{"Schedule has changed only the payload of a group that has used up MaxRuns", func(s *Service) {
+	{"Schedule has changed the payload of a group that has used up MaxRuns", func(s *Service) {
 		s.define(chronos.Job{ID: "remind", MaxRuns: 1}, func(context.Context, chronos.Execution) error { return nil })
 		for _, invoice := range []string{"1", "2"} {
 			s.must(s.Schedule(s.Ctx, "remind", "acme", chronos.Every(time.Minute), []byte(Payload+invoice)))
