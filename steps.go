@@ -43,7 +43,8 @@ var ErrSleeping = errs.ErrSleeping
 // those that failed in a row at the end. It keeps the other stored errors, because a later step may have done the work.
 // If the execution fails again, its error names the kept steps, and RedriveOptions.FailedSteps repeats them.
 //
-// Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
+// Once ctx has ended, Step calls no further fn. It still stores the result of a running fn that returns nil, so return
+// ctx.Err() if work is left. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
 //
 // Chronos removes the stored steps when the execution succeeds, or with RedriveOptions.StartOver. Until then,
@@ -150,6 +151,7 @@ func (s *Scheduler) stepsNode() steps.Node {
 		CanAppend:   func() bool { return s.node.Level() >= raftfsm.Level9 },
 		SleepUntil:  func(ctx context.Context, until int64) error { return agent.SleepUntil(callOf(ctx).attempt, until) },
 		NoteKept:    func(ctx context.Context, names []string) { agent.NoteKeptSteps(callOf(ctx).attempt, names) },
+		NoteLate:    func(ctx context.Context, name string) { s.agent.WarnOfLateStep(ctx, callOf(ctx).attempt, name) },
 		Invalid:     invalid,
 		CheckText:   checkText,
 		Undecodable: func(err error) error { return &undecodableError{error: err} },

@@ -8,17 +8,12 @@ import (
 )
 
 // A handler that returns nil has succeeded, even if its context has ended. If it has only given up, nothing repeats its work.
+// The same holds for the function of a step.
 
 // NoteSuccess notes that the handler of an attempt has just returned nil. ctx is the handler's context.
 func NoteSuccess(ctx context.Context, at *dispatch.Attempt) {
-	err := ctx.Err()
-	state, ok := at.Tag.(*attemptState)
-	switch {
-	case err == nil || !ok:
-	case errors.Is(err, context.DeadlineExceeded):
-		state.endedBy = endedByTimeout
-	case errors.Is(context.Cause(ctx), dispatch.ErrDraining):
-		state.endedBy = endedByStop
+	if state, ok := at.Tag.(*attemptState); ok {
+		state.endedBy = endOf(ctx)
 	}
 }
 
@@ -30,6 +25,25 @@ const (
 	endedByTimeout
 )
 
+// endOf returns 0 unless a stop or a timeout has ended the context of an attempt.
+func endOf(ctx context.Context) contextEnd {
+	switch err := ctx.Err(); {
+	case err == nil:
+	case errors.Is(err, context.DeadlineExceeded):
+		return endedByTimeout
+	case errors.Is(context.Cause(ctx), dispatch.ErrDraining):
+		return endedByStop
+	}
+	return 0
+}
+
+func (e contextEnd) reason() string {
+	if e == endedByTimeout {
+		return "timeout"
+	}
+	return "stop"
+}
+
 // warnIfLateSuccess warns of a success that has come after a stop or a timeout. It goes by the reported result, because
 // the nil of a revoked or stuck handler does not count.
 func (r *results) warnIfLateSuccess(res dispatch.Result) {
@@ -37,12 +51,21 @@ func (r *results) warnIfLateSuccess(res dispatch.Result) {
 	if !ok || res.Outcome != dispatch.Succeeded || state.endedBy == 0 {
 		return
 	}
-	reason := "stop"
-	if state.endedBy == endedByTimeout {
-		reason = "timeout"
-	}
 	r.a.cfg.WarnOnce(res.Job, "chronos: handler returned nil after its context ended; the execution counts as succeeded",
-		"execution", res.ID, "reason", reason,
+		"execution", res.ID, "reason", state.endedBy.reason(),
 		"advice", "if the handler has left work undone, trigger that work again, and return ctx.Err() when the context ends; "+
 			"if it has finished, give it more time with Job.Timeout or Options.DrainTimeout")
+}
+
+// WarnOfLateStep warns of a stored step whose function has returned nil after a stop or a timeout. ctx is the handler's
+// context, which had ended by then.
+func (a *Agent) WarnOfLateStep(ctx context.Context, at *dispatch.Attempt, step string) {
+	endedBy := endOf(ctx)
+	if endedBy == 0 {
+		return
+	}
+	a.cfg.WarnOnce(at.Job, "chronos: step returned nil after its context ended; the step counts as done",
+		"execution", at.ID, "step", step, "reason", endedBy.reason(),
+		"advice", "if the step has left work undone, make up for that work, and return ctx.Err() when the context ends; "+
+			"if it has finished, give the handler more time with Job.Timeout or Options.DrainTimeout")
 }

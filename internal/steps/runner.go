@@ -33,6 +33,8 @@ type Node struct {
 	SleepUntil func(ctx context.Context, until int64) error
 	// NoteKept notes the steps that have given the handler their errors from before the redrive.
 	NoteKept func(ctx context.Context, names []string)
+	// NoteLate notes that a step is stored whose function has returned nil after the attempt's context had ended.
+	NoteLate func(ctx context.Context, name string)
 
 	// Invalid makes a *chronos.FieldError.
 	Invalid func(field, format string, args ...any) error

@@ -70,6 +70,7 @@ func (x *execution) nextAttempt() {
 				return errAsleep
 			},
 			NoteKept: func(_ context.Context, names []string) { x.kept = slices.Clone(names) },
+			NoteLate: func(context.Context, string) {},
 			Invalid:  invalid,
 			CheckText: func(field, text string, limit int) error {
 				if len(text) > limit {

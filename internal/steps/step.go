@@ -55,7 +55,11 @@ func runStep[T any](ctx context.Context, r *Runner, name string, fn func(context
 	result, err := fn(context.WithValue(ctx, insideStepKey{}, name))
 	if err == nil {
 		succeeded = true
+		isLate := r.Attempt.Context.Err() != nil // an end during the save casts no doubt on the result
 		result, err = saveResult(r, name, result)
+		if err == nil && isLate {
+			r.Node.NoteLate(r.Attempt.Context, name)
+		}
 	} else {
 		err = fmt.Errorf("step %q: %w", name, err)
 	}

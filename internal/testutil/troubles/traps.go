@@ -1,6 +1,7 @@
 package troubles
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -21,6 +22,17 @@ var Traps = []Trap{
 		s.define(chronos.Job{ID: "convert", Timeout: time.Second}, func(ctx context.Context, _ chronos.Execution) error {
 			<-ctx.Done()
 			return nil
+		})
+		s.enqueue("convert", 1, chronos.TriggerRequest{})
+		s.Pass(time.Minute)
+	}},
+	{"step returned nil after its context ended", func(s *Service) {
+		s.define(chronos.Job{ID: "convert", Timeout: time.Second}, func(ctx context.Context, _ chronos.Execution) error {
+			_, err := chronos.Step(ctx, "pages", func(ctx context.Context) (string, error) {
+				<-ctx.Done()
+				return Payload, nil
+			})
+			return cmp.Or(err, ctx.Err())
 		})
 		s.enqueue("convert", 1, chronos.TriggerRequest{})
 		s.Pass(time.Minute)
