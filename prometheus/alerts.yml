@@ -68,14 +68,15 @@ groups:
           # A Pushgateway keeps the metrics of a node that is gone.
           or time() - push_time_seconds > 300 and on (namespace, job, instance) chronos_ready
           # Pushed metrics have no "up", and a deployment may replace each name. A cluster knows whether it misses a
-          # node. Without a cluster, the job must have as many nodes as usual.
-          or group by (namespace, job) (last_over_time(chronos_ready[1h])) unless on (namespace, job) up unless on (namespace, job) (
+          # node. Without a cluster, the job must have as many nodes as usual. A job with a target in any namespace does not push.
+          or group by (namespace, job) (last_over_time(chronos_ready[1h])) unless on (job) up unless on (namespace, job) (
             max by (namespace, job) (chronos_members_down)
             or quantile_over_time(0.5, count by (namespace, job) (chronos_ready)[2h:1m]) - count by (namespace, job) (chronos_ready)
           ) < 1
-          # No target is left. absent() knows no namespace, so for a day the last samples supply it.
+          # No target is left in any namespace; a single one may be removed on purpose. absent() knows no namespace, so
+          # for a day the last samples supply it.
           or on (namespace) group by (namespace, job) (last_over_time(up{job="chronos"}[1d]))
-            unless on (namespace) (up{job="chronos"} or chronos_ready)
+            unless on () (up{job="chronos"} or chronos_ready)
           or on () (absent(up{job="chronos"}) unless on () chronos_ready)
         for: 5m
         labels: {severity: page}

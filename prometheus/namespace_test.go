@@ -21,7 +21,9 @@ func inNamespace(namespace, series string) string {
 // Each story raises the same alerts beside all the others as it does alone, although their instances share names.
 func TestBasicRulesInNamespaces(t *testing.T) {
 	all := story{samples{}, minutes{}}
-	for namespace, s := range basicStories() {
+	stories := basicStories()
+	delete(stories, "the target vanishes") // see TestTargetsOfANamespaceVanish
+	for namespace, s := range stories {
 		for series, values := range s.input {
 			all.input[inNamespace(namespace, series)] = values
 		}
@@ -51,21 +53,38 @@ func TestAlertsNameTheNamespaceInTrouble(t *testing.T) {
 	}})
 }
 
-// The page neither ends nor loses its namespace when the last samples are an hour old.
+// Somebody may remove a namespace on purpose, so only the loss of all targets pages. That page neither ends nor loses its
+// namespace when the last samples are an hour old.
 func TestTargetsOfANamespaceVanish(t *testing.T) {
+	down := func(namespace string, minutes int) map[string]any {
+		return map[string]any{"labels": fmt.Sprintf(`{alertname="ChronosDown",namespace=%q}`, namespace), "value": minutes}
+	}
+	const gone = "1 stale"
 	var tests []map[string]any
-	for name, blog := range map[string]string{"beside another namespace": "1x90", "alone": "_"} {
+	for name, c := range map[string]struct {
+		job, shopUp, blog string
+		want              []map[string]any
+	}{
+		"beside another namespace":               {"chronos", gone, "1x90", nil},
+		"beside another, under another job name": {"app", gone, "1x90", nil},
+		"a move":                                 {"chronos", gone, "_x3 1x87", nil},
+		"alone":                                  {"chronos", gone, "_", []map[string]any{down("shop", 85)}},
+		"with the other namespace":               {"chronos", gone, gone, []map[string]any{down("shop", 85), down("blog", 85)}},
+		"the target stays, and is down":          {"chronos", "1 0x89", "1x90", []map[string]any{down("shop", 85)}},
+	} {
+		series := func(metric, namespace, values string) map[string]string {
+			return map[string]string{"series": fmt.Sprintf(`%s{namespace=%q,job=%q,instance="a"}`, metric, namespace, c.job), "values": values}
+		}
 		tests = append(tests, map[string]any{"name": name, "interval": "1m", "input_series": []map[string]string{
-			{"series": `up{namespace="shop",job="chronos",instance="a"}`, "values": "1 stale"},
-			{"series": `chronos_ready{namespace="shop",job="chronos",instance="a"}`, "values": "1 stale"},
-			{"series": `up{namespace="blog",job="chronos",instance="a"}`, "values": blog},
-			{"series": `chronos_ready{namespace="blog",job="chronos",instance="a"}`, "values": blog},
+			series("up", "shop", c.shopUp), series("chronos_ready", "shop", gone),
+			series("up", "blog", c.blog), series("chronos_ready", "blog", c.blog),
 		}, "promql_expr_test": []map[string]any{{
-			"expr": `sum by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing"}[2h]))`, "eval_time": "90m",
-			"exp_samples": []map[string]any{{"labels": `{alertname="ChronosDown",namespace="shop"}`, "value": 85}},
+			"expr": `sum by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing"}[2h])) # ` + name, "eval_time": "90m",
+			"exp_samples": c.want,
 		}}})
 	}
 	testRules(t, basicRules, tests...)
+	testRules(t, allRules, tests...)
 }
 
 func TestSummaryHasOnlyTheCodesOfItsNamespace(t *testing.T) {
@@ -99,13 +118,17 @@ func TestNoExpressionDropsTheNamespace(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(read(t, allRules)), &file); err != nil {
 		t.Fatal(err)
 	}
-	// If Prometheus knows no target at all, it knows no namespace either.
-	const noTarget = `or on () (absent(up{job="chronos"}) unless on () chronos_ready)`
+	// These ask whether a target is left in any namespace.
+	withoutExceptions := strings.NewReplacer(
+		`unless on (job) up`, "",
+		`unless on () (up{job="chronos"} or chronos_ready)`, "",
+		`or on () (absent(up{job="chronos"}) unless on () chronos_ready)`, "",
+	)
 	comment := regexp.MustCompile(`#.*`)
 	grouping := regexp.MustCompile(`\b(by|on) ?\([^)]*\)|\b(sum|min|max|avg|count|group|vector|scalar|absent) ?\(`)
 	for _, group := range file.Groups {
 		for _, rule := range group.Rules {
-			expr := strings.Replace(comment.ReplaceAllString(rule.Expr, ""), noTarget, "", 1)
+			expr := withoutExceptions.Replace(comment.ReplaceAllString(rule.Expr, ""))
 			for _, found := range grouping.FindAllString(expr, -1) {
 				if !strings.Contains(found, "namespace") {
 					t.Errorf("%s drops the namespace in %q", rule.Alert, found)
