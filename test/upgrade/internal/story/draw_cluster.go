@@ -32,25 +32,24 @@ func DrawCluster(seed uint64) (s Story, exists bool) {
 
 // restarts lets one node at a time go down, mostly the worker. It returns the events that start them again.
 func (d *draft) restarts(worker string) (starts []Event) {
-	const second = time.Second
 	minute := time.Minute
 	for range 3 {
-		end := Event{At: minute + 10*second, Action: pick(d, Stop, Kill), Node: pick(d, worker, worker, pick(d, d.Nodes...))}
+		end := Event{At: minute + 10*time.Second, Action: pick(d, Stop, Kill), Node: pick(d, worker, worker, pick(d, d.Nodes...))}
 		start := Event{Action: Start, Node: end.Node, LosesVolume: d.oneIn(5)}
 		switch d.IntN(6) {
 		case 0:
-			start.At = end.At + 20*second
+			start.At = end.At + 20*time.Second
 		case 1: // across one due time
-			end.At = minute + 30*second
-			start.At = end.At + 40*second
+			end.At = minute + 30*time.Second
+			start.At = end.At + 40*time.Second
 		default:
-			start.At = minute + pick[time.Duration](d, 1, 2, 3, 4, 4, 6, 13)*time.Minute + 45*second
+			start.At = minute + time.Duration(pick(d, 1, 2, 3, 4, 4, 6, 13))*time.Minute + 45*time.Second
 		}
 		d.Events = append(d.Events, end, start)
 		starts = append(starts, start)
-		minute = start.At.Truncate(time.Minute) + pick[time.Duration](d, 2, 3)*time.Minute
+		minute = start.At.Truncate(time.Minute) + time.Duration(pick(d, 2, 3))*time.Minute
 	}
-	d.Lasts = minute + 30*second
+	d.Lasts = minute + 30*time.Second
 	return starts
 }
 
