@@ -11,7 +11,7 @@ import (
 )
 
 // An Outcome is what a program has seen of a story, by job. Its times count from the beginning, in whole milliseconds.
-// In a cluster, Call.Began has whole minutes.
+// In a cluster, calls and records have whole minutes.
 type Outcome map[string]*JobOutcome
 
 // Has reports whether a story was played.

@@ -142,10 +142,13 @@ func (c *clusterPlayer) handleFunc(ctx context.Context, s *chronos.Scheduler, j 
 	return chronos.ErrNotFound
 }
 
-// dropSeconds removes from an outcome what depends on the elections.
+// dropSeconds removes from an outcome what depends on the elections, and on how long the program's calls take. The RunID
+// of a due time stays exact.
 func (o *JobOutcome) dropSeconds() {
 	for _, run := range o.Runs {
+		run.Record.Due = run.Record.Due.Truncate(time.Minute)
 		for i := range run.Calls {
+			run.Calls[i].Due = run.Calls[i].Due.Truncate(time.Minute)
 			run.Calls[i].Began = run.Calls[i].Began.Truncate(time.Minute)
 		}
 	}
