@@ -88,7 +88,7 @@ func (w *TableWriter) endTable() error {
 	built := w.builder.Done()
 	w.file = slices.Grow(w.file[:0], built.Size)[:built.Size]
 	built.Copy(w.file)
-	w.Close()
+	w.dropBuilder()
 	id := uint64(len(w.tables) + 1)
 	w.tables = append(w.tables, &pb.ManifestChange{
 		Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(w.options.MaxLevels - 1), Compression: uint32(w.options.Compression),
@@ -113,10 +113,16 @@ func (w *TableWriter) Finish() error {
 // Close drops the records that are in no file yet.
 func (w *TableWriter) Close() {
 	if w.builder != nil {
-		w.builder.Close()
-		w.builder = nil
-		w.size = 0
+		w.builder.Done() // only this ends the goroutines that compress, which keep the builder in memory
+		w.dropBuilder()
 	}
+}
+
+// dropBuilder frees a builder that is done.
+func (w *TableWriter) dropBuilder() {
+	w.builder.Close()
+	w.builder = nil
+	w.size = 0
 }
 
 func (w *TableWriter) writeFile(name string, content []byte) error {
