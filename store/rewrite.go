@@ -90,21 +90,26 @@ func (w *rewrite) copyAll() error {
 	if err != nil {
 		return err
 	}
-	w.copied = w.from.openTables()
-	err = w.eachChange(w.copied, 0, func(key, value []byte) error {
-		if value == nil {
-			return nil
-		}
-		w.has.add(key, value)
-		return draft.add(key, value)
-	})
-	if err != nil {
+	if err := w.fill(draft); err != nil {
 		return errors.Join(err, draft.discard())
 	}
 	if w.to, err = draft.open(); err != nil {
 		return err
 	}
 	return w.s.failpoint("copied")
+}
+
+// fill adds the records that Badger has to a draft. It returns Badger's panic as an error, so that the caller discards the draft.
+func (w *rewrite) fill(draft *generationDraft) (err error) {
+	defer damage.Recover(&err)
+	w.copied = w.from.openTables()
+	return w.eachChange(w.copied, 0, func(key, value []byte) error {
+		if value == nil {
+			return nil
+		}
+		w.has.add(key, value)
+		return draft.add(key, value)
+	})
 }
 
 // copyChanges copies the records that have changed in Badger since the last pass, and returns their number.
