@@ -58,10 +58,12 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 			return c.fail(fmt.Errorf("chronosclient: %w", f.err), nil)
 		case ctx.Err() != nil: // an earlier failure says more than this one
 			continue
-		case !c.repeats:
+		case !c.repeats && !f.awaitsTurn:
 			return c.fail(fmt.Errorf("%w: %w", ErrUnavailable, f.err), nil)
 		case errors.Is(f.err, errNoAnswer):
 			patience = min(2*patience, longestPatience)
+		case f.awaitsTurn: // even a refused body takes the node's memory for a moment
+			pause = longestPause
 		}
 		last = f.err
 		r.closesConnection = true
