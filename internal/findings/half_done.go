@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/until"
@@ -12,8 +13,9 @@ import (
 
 // halfDoneRuns are those of one job.
 type halfDoneRuns struct {
-	count int
-	first []*execution // as the lists have them; at most one more than separateMax
+	count       int
+	hasFailures bool
+	first       []*execution // as the lists have them; at most one more than separateMax
 }
 
 // canceledRuns lists the executions that were canceled within halfDoneFor.
@@ -54,13 +56,15 @@ func (l *look) checkEndedByUntil(x *execution) {
 	}
 	runs := &x.job.halfDone
 	runs.count++
+	runs.hasFailures = runs.hasFailures || x.hasFailed()
 	if len(runs.first) <= separateMax {
 		runs.first = append(runs.first, x)
 		l.noteLead(x.job.id, x.Group)
 	}
 }
 
-// checkHalfDone makes a finding for each of a few runs, because none can be dismissed to reveal the next. Many get one together.
+// checkHalfDone makes a finding for each of a few runs, because a canceled one cannot be dismissed to reveal the next.
+// Many get one together.
 func (l *look) checkHalfDone(j *job) {
 	runs := j.halfDone
 	if runs.count <= separateMax {
@@ -68,6 +72,9 @@ func (l *look) checkHalfDone(j *job) {
 			f := findingOfHalfDone(x)
 			f.halfDone = x.key
 			f.Text = sentence("Schedule.Until has ended a run of %s after a stored step, %s", x.owner(), ago(l.age(x.EndedAt)))
+			if x.hasFailed() {
+				f.Text = sentence("a run of %s failed after a stored step %s, and lies beyond Schedule.Until", x.owner(), ago(l.age(x.EndedAt)))
+			}
 			l.add(f)
 		}
 		return
@@ -75,8 +82,13 @@ func (l *look) checkHalfDone(j *job) {
 	f := findingOfHalfDone(runs.first[0])
 	f.halfDone = "many"
 	f.Subject.Group = "" // the finding is about the job
-	f.Text = sentence("Schedule.Until has ended %s of job %s after a stored step", atLeast(l.cutLists[recentCancellations], plural(runs.count, "run")), j.id)
-	f.Repair += "; to see the others: chronos runs " + j.id + " --status canceled --error-part Schedule.Until"
+	amount := atLeast(l.isCut || l.cutLists[recentCancellations], plural(runs.count, "run"))
+	f.Text = sentence("%s of job %s have stopped after a stored step, and lie beyond Schedule.Until", amount, j.id)
+	others := "--status canceled --error-part Schedule.Until"
+	if runs.hasFailures {
+		others = "--status canceled --status " + strings.Join(onlyFailures, " --status ")
+	}
+	f.Repair += "; the others are among: chronos runs " + j.id + " " + others
 	l.add(f)
 }
 

@@ -50,6 +50,19 @@ func inBoxShop(t *testing.T, group string, first func(context.Context) error, te
 
 func (s *boxShop) leave() { s.set(dailyBox.Until(rig.At("00:00:59"))) }
 
+// leaveAfterTheCharge lets further customers get an Until before their box of 00:05, just after it has begun.
+func (s *boxShop) leaveAfterTheCharge(customers int) {
+	plan := chronos.Cron("5 0 * * *")
+	for i := range customers {
+		s.schedule(plan, fmt.Sprint(i))
+	}
+	s.AdvanceTo("00:05:30")
+	for i := range customers {
+		s.schedule(plan.Until(rig.At("00:04:59")), fmt.Sprint(i))
+	}
+	s.AdvanceTo("03:00:00")
+}
+
 func (s *boxShop) wantFindings(n int) []chronos.Finding {
 	s.T.Helper()
 	found, err := s.Findings(s.Ctx)
@@ -171,7 +184,9 @@ func TestFailedRunBeyondUntilIsHalfDone(t *testing.T) {
 		inBoxShop(t, group, chargeAndFail, func(s *boxShop) {
 			s.AdvanceTo("00:03:00")
 			s.leave()
-			s.wantFindings(1)
+			if f := s.wantFindings(1)[0]; !strings.Contains(f.Text, "failed after a stored step") {
+				s.T.Errorf("the text is %q", f.Text)
+			}
 			time.Sleep(48 * time.Hour)
 			s.wantFindings(1)
 			s.Must(errOf(s.DismissAll(s.Ctx, chronos.Query{Job: "job"})))
@@ -182,27 +197,24 @@ func TestFailedRunBeyondUntilIsHalfDone(t *testing.T) {
 		s.AdvanceTo("00:03:00")
 		s.Must(s.Unschedule(s.Ctx, "job", "a"))
 		s.wantFindings(0)
+		s.leaveAfterTheCharge(6)
+		if f := s.wantFindings(1)[0]; !strings.Contains(f.Repair, "--status failed") {
+			s.T.Errorf("the repair of many is %q", f.Repair)
+		}
 	})
 }
 
 func TestManyHalvedRunsMakeOneFindingAndNoAlarm(t *testing.T) {
 	inBoxShop(t, "a", charge, func(s *boxShop) {
 		const customers = 20
-		for i := range customers {
-			s.schedule(chronos.Cron("2 0 * * *"), fmt.Sprint(i))
-		}
-		s.AdvanceTo("00:02:30")
-		for i := range customers {
-			s.schedule(chronos.Cron("2 0 * * *").Until(rig.At("00:01:59")), fmt.Sprint(i))
-		}
-		s.AdvanceTo("03:00:00")
+		s.leaveAfterTheCharge(customers)
 		s.wantRedriven(chronos.Query{Job: "job", Error: "Schedule.Until"}, 0)
 		if n, err := s.CountExecutions(s.Ctx, chronos.Query{Job: "job", Error: "Schedule.Until"}); n != customers || err != nil {
 			s.T.Errorf("the advice lists %d runs (%v)", n, err)
 		}
 		for left := customers; left > 5; left-- {
 			f := s.wantFindings(1)[0]
-			if !strings.Contains(f.Text, fmt.Sprintf("ended %d runs of job job", left)) || f.Subject.Group != "" {
+			if !strings.Contains(f.Text, fmt.Sprintf("%d runs of job job have stopped", left)) || !strings.HasSuffix(f.Repair, "--error-part Schedule.Until") || f.Subject.Group != "" {
 				s.T.Fatalf("with %d runs: %+v", left, f)
 			}
 			s.Must(errOf(s.Redrive(s.Ctx, f.Subject.Execution)))
