@@ -76,6 +76,7 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 	}{
 		"a handler replaces an operator's":    {[]step{stop("ada"), run("429")}, "ada"},
 		"a handler replaces a nameless one":   {[]step{stop(""), run("429")}, "(no actor)"},
+		"a handler replaces a handler's":      {[]step{run("stop"), run("429")}, "(no actor)"},
 		"another actor":                       {[]step{stop("ada"), wait("bob")}, "ada"},
 		"an actor replaces a nameless one":    {[]step{stop(""), wait("bob")}, "(no actor)"},
 		"a nameless one of another process":   {[]step{stop(""), restart, wait("")}, "(no actor)"},
@@ -107,8 +108,11 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 			var book logbook
 			rig.OnDisk(t, chronos.Options{Logger: book.logger("")}, func(r *rig.Node) {
 				r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
-					if string(x.Payload) == "fail" {
+					switch string(x.Payload) {
+					case "fail":
 						return rig.ErrBoom
+					case "stop":
+						return r.Pause(ctx, x.Job, "")
 					}
 					return r.PauseWith(ctx, x.Job, forAnHour())
 				})
