@@ -236,7 +236,8 @@ func (s Schedule) FromDay(day string) Schedule {
 // Until with midnight of 31 December excludes the rest of that day.
 //
 // If an edit puts t before due times that have passed, their executions start no further attempt, and end as canceled
-// when their turn comes. No finding reports them, and RedriveAll leaves them. Redrive still runs a failed one by its ID.
+// when their turn comes. That also stops a workflow between two steps; if a step has succeeded, a finding names the run for
+// seven days. RedriveAll leaves all these executions. Redrive still runs a failed or canceled one by its ID.
 func (s Schedule) Until(t time.Time) Schedule {
 	return s.with(func(spec *schedule.Spec) {
 		spec.Until = t

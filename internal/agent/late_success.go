@@ -53,7 +53,7 @@ func (r *results) warnIfLateSuccess(res dispatch.Result) {
 	}
 	r.a.cfg.WarnOnce(res.Job, "chronos: handler returned nil after its context ended; the execution counts as succeeded",
 		"execution", res.ID, "reason", state.endedBy.reason(),
-		"advice", "if the handler has left work undone, trigger that work again, and return ctx.Err() when the context ends; "+
+		"advice", "if the handler has left work undone, trigger that work again, with a new Key if it had one, and return ctx.Err() when the context ends; "+
 			"if it has finished, give it more time with Job.Timeout or Options.DrainTimeout")
 }
 
@@ -66,6 +66,6 @@ func (a *Agent) WarnOfLateStep(ctx context.Context, at *dispatch.Attempt, step s
 	}
 	a.cfg.WarnOnce(at.Job, "chronos: step returned nil after its context ended; the step counts as done",
 		"execution", at.ID, "step", step, "reason", endedBy.reason(),
-		"advice", "if the step has left work undone, make up for that work, and return ctx.Err() when the context ends; "+
+		"advice", "if the step has left work undone, do that work by hand, and return ctx.Err() when the context ends; "+
 			"if it has finished, give the handler more time with Job.Timeout or Options.DrainTimeout")
 }
