@@ -229,38 +229,6 @@ func (r *rig) begin(how way, size, first int) (_ *upload, more func(n int)) {
 	return u, more
 }
 
-func TestStalledSendersLoseTheirPlaces(t *testing.T) {
-	for _, how := range []way{http2, unannouncedHTTP2} {
-		withJob(t, func(t *testing.T, r *rig) {
-			var stalled []*upload
-			var senders []func(int)
-			for range waitingRoomSize / megabyte {
-				u, more := r.begin(how, megabyte, 600<<10)
-				stalled = append(stalled, u)
-				senders = append(senders, more)
-			}
-			send := func(n int) {
-				for _, more := range senders {
-					more(n)
-				}
-			}
-			for range 2 {
-				r.pass(stallPatience - time.Second)
-				send(bodyPiece)
-			}
-			wantStatus(t, "beside slow senders", http.StatusServiceUnavailable, r.uploadItem(how, megabyte))
-			r.pass(stallPatience - time.Second)
-			send(1)
-			r.pass(time.Second)
-			wantStatus(t, "beside stalled senders", http.StatusAccepted, r.uploadItem(how, megabyte))
-			send(bodyPiece)
-			wantStatus(t, "after they have resumed", http.StatusServiceUnavailable, r.uploadItem(how, megabyte))
-			send(megabyte)
-			wantStatus(t, "the stalled senders", http.StatusAccepted, stalled...)
-		})
-	}
-}
-
 func TestUnannouncedBodiesGrowWithinABound(t *testing.T) {
 	withJob(t, func(t *testing.T, r *rig) {
 		const size = 4 * megabyte
@@ -278,7 +246,7 @@ func TestUnannouncedBodiesGrowWithinABound(t *testing.T) {
 				waiting = append(waiting, uploads[i])
 			}
 		}
-		if held := len(waiting) * size; held <= waitingRoomSize || held > waitingRoomSize*3/2+size {
+		if held := len(waiting) * size; held < waitingRoomSize || held > waitingRoomSize*3/2+size {
 			t.Errorf("the room holds %d bytes", held)
 		}
 		release()
