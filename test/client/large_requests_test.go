@@ -20,15 +20,18 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// heldBody is a body that arrives only after a signal.
+// heldBody is a body that ends only after a signal.
 type heldBody struct {
 	io.ReadCloser
-	arrives <-chan struct{}
+	ends <-chan struct{}
 }
 
 func (b heldBody) Read(p []byte) (int, error) {
-	<-b.arrives
-	return b.ReadCloser.Read(p)
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		<-b.ends
+	}
+	return n, err
 }
 
 // emptyPools empties each sync.Pool. In Go 1.25, all HTTP/2 servers share a pool of channels, and a channel of another
@@ -40,7 +43,7 @@ func emptyPools() {
 }
 
 func TestCrowdOfLargeItemsGetsThroughHTTP2(t *testing.T) {
-	const items = 20
+	const items = 24
 	for _, noRepeat := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			emptyPools()
@@ -52,7 +55,7 @@ func TestCrowdOfLargeItemsGetsThroughHTTP2(t *testing.T) {
 			h := must(chronoshttp.New(chronoshttp.Config{
 				Scheduler: s, Authorize: func(*http.Request, chronoshttp.Access) (string, error) { return "client", nil },
 			}))
-			// No body arrives before the first answer, which is therefore a refusal.
+			// No body ends before the first answer, which is therefore a refusal.
 			refused, noteRefusal := context.WithCancel(t.Context())
 			defer noteRefusal()
 			protocols := new(http.Protocols)
