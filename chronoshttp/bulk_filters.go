@@ -86,7 +86,7 @@ func (c *call) checkFilterIn(body any) error {
 // refuseBody refuses a request whose body has content. Some clients send {} or null with every POST.
 func (c *call) refuseBody() error {
 	err := c.receiveBody()
-	if err != nil && problemOf(err).Status >= http.StatusInternalServerError { // it has had no turn
+	if err != nil && problemOf(err).Status >= http.StatusInternalServerError { // the server is busy, so the body may be valid
 		return err
 	}
 	content := strings.Join(strings.Fields(string(c.body)), "")

@@ -52,7 +52,7 @@ var titles = map[string]string{
 	codeNoLeader:        "Nothing can be committed at the moment",
 	codeDiskFull:        "The disk is full",
 	codeUnavailable:     "The scheduler does not work",
-	codeBusy:            "Too many streams are open",
+	codeBusy:            "Too many streams of events or large requests are open",
 	codeNoStreaming:     "Events cannot be streamed",
 	codeTimeout:         "It took too long",
 	codeInternal:        "Something went wrong",
