@@ -235,6 +235,13 @@ func TestLargeRequestWaitsForItsTurn(t *testing.T) {
 	}
 }
 
+func TestNoRepeatGivesUpOnABusyNode(t *testing.T) {
+	play(t, []reply{withProblem(503, "too-many-streams", "")}, func(t *testing.T, c *Client, _ *script) {
+		c.repeats = false
+		wantOnly(t, errOf(c.Trigger(within(t, 2*time.Minute), "job", TriggerRequest{})), ErrUnavailable)
+	})
+}
+
 // A part that was in doubt for a long time leaves the next one no doubt.
 func TestEachPartHasItsOwnDoubt(t *testing.T) {
 	full := withJSON(202, `{"executions": [{}`+strings.Repeat(",{}", partMaxTriggers-1)+`]}`)

@@ -235,12 +235,16 @@ func problemOf(resp *http.Response) error {
 	return &p
 }
 
+// turnPatience is how long a command repeats a request for whose body the server has no room.
+const turnPatience = time.Minute
+
 // sendInTurn is send, but repeats a request while the server has no room for its body.
 func (a *api) sendInTurn(ctx context.Context, method, path string, body any) (*http.Response, error) {
+	lastTurn := time.Now().Add(turnPatience)
 	for {
 		resp, err := a.send(ctx, method, path, body, nil)
 		var refused *apiError
-		if !errors.As(err, &refused) || refused.Code != "too-many-streams" {
+		if !errors.As(err, &refused) || refused.Code != "too-many-streams" || time.Now().After(lastTurn) {
 			return resp, err
 		}
 		select {

@@ -72,6 +72,26 @@ func TestLargeRequestsWaitForTheirTurn(t *testing.T) {
 	}
 }
 
+func TestCommandGivesUpOnABusyServer(t *testing.T) {
+	for _, args := range [][]string{{"trigger", "job"}, {"pause", "job"}} {
+		synctest.Test(t, func(t *testing.T) {
+			requests := 0
+			w := newTerminal(t)
+			w.transport = recorded(func(w http.ResponseWriter, _ *http.Request) {
+				requests++
+				if requests > 200 {
+					t.Fatalf("%v does not give up", args)
+				}
+				w.WriteHeader(http.StatusServiceUnavailable)
+				io.WriteString(w, `{"type": "#too-many-streams", "status": 503, "code": "too-many-streams", "detail": "no room"}`)
+			})
+			if got := w.want(exitFailed, args...); !strings.Contains(got, "no room") {
+				t.Errorf("%v says %q", args, got)
+			}
+		})
+	}
+}
+
 // recorded is a transport whose answers have a status line as those of a server.
 type recorded http.HandlerFunc
 
