@@ -2,44 +2,35 @@ package chronoshttp
 
 import "sync"
 
-// A room counts the memory of bodies that are read before their turn.
+// A room counts the bytes of bodies that have been read before their turn.
 type room struct {
+	size int64
 	mu   sync.Mutex
 	used int64
 }
 
-// A place is the part of a room that one body has. Its methods do nothing if it is nil.
+// A place is the part of a room that one body has.
 type place struct {
-	room    *room
-	size    int64
-	counted int64 // the part of room.used: size, or 0 after leave
+	room *room
+	size int64
 }
 
-// enter returns a place, or nil if the room has reached a limit.
-func (r *room) enter(size, limit int64) *place {
-	p := &place{room: r}
-	if !p.resize(size, limit) {
-		return nil
-	}
-	return p
-}
-
-// resize changes the size of a place, unless the other places have reached a limit. Its own size does not matter, so that
-// smaller bodies cannot starve a larger one.
-func (p *place) resize(size, limit int64) bool {
+// grow sets the size of the place, and reports whether the body may stay. It must leave once the other bodies fill the room.
+// Its own size does not matter, so that smaller bodies cannot starve a larger one.
+func (p *place) grow(size int64) bool {
 	p.room.mu.Lock()
 	defer p.room.mu.Unlock()
-	if p.room.used-p.counted >= limit {
+	if p.room.used-p.size >= p.room.size {
+		p.count(0) // at once, or the others would leave for its sake
 		return false
 	}
-	p.size = size
 	p.count(size)
 	return true
 }
 
-// leave lets others have the place. It may be repeated.
+// leave gives up the place. It may be repeated.
 func (p *place) leave() {
-	if p == nil {
+	if p.size == 0 {
 		return
 	}
 	p.room.mu.Lock()
@@ -47,17 +38,7 @@ func (p *place) leave() {
 	p.count(0)
 }
 
-// comeBack undoes leave, also in a full room: if each newcomer could displace a slow sender, none might ever finish.
-func (p *place) comeBack() {
-	if p == nil {
-		return
-	}
-	p.room.mu.Lock()
-	defer p.room.mu.Unlock()
-	p.count(p.size)
-}
-
 func (p *place) count(size int64) {
-	p.room.used += size - p.counted
-	p.counted = size
+	p.room.used += size - p.size
+	p.size = size
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 )
@@ -14,9 +15,10 @@ import (
 //
 //   - Over HTTP/1, it stays unread in the network.
 //   - Over HTTP/2, an unread body is in net/http's memory, and fills the window of its connection, which blocks the other
-//     streams. So the handler reads it at once, into a waiting room, and refuses it if that is full.
+//     streams. So the handler reads it at once, into a waiting room. If that is full and no turn is free, it refuses the body.
 //
-// A body of unknown length has to be read until it ends or proves large. An anteroom bounds the memory for that.
+// A body of unknown length has to be read until it ends or proves large. Over HTTP/1, none is refused, so any number of them
+// may wait with what has been read. An anteroom bounds that memory.
 const (
 	// The parts in which chronosclient sends a list of small items stay below largeBody.
 	largeBody         = 520 << 10
@@ -24,43 +26,37 @@ const (
 	// uploadPatience is how long a slow sender keeps its turn.
 	uploadPatience = time.Second
 
-	// smallBody is how much of a body of unknown length is read without a place in a room.
-	smallBody       = 64 << 10
-	anteroomSize    = 4 << 20
 	waitingRoomSize = 16 << 20
-	// assumedSize is the first place of a body of unknown length in the waiting room.
-	assumedSize = 1 << 20
-	// overfullSize lets such bodies grow in a room that admits no others, so that some of them reach their end.
-	overfullSize = waitingRoomSize * 3 / 2
+	anteroomSize    = 8 << 20
+	// smallBody is how much of a chunked body is read even if the anteroom is full.
+	smallBody = 128 << 10
 
-	// A sender loses its place in a room while it takes longer than stallPatience for one piece.
-	bodyPiece     = 32 << 10
-	stallPatience = 5 * time.Second
+	// streamBuffer is how much of a body net/http accepts over HTTP/2 before the handler reads it.
+	streamBuffer = 1 << 20
+
+	firstPiece = 512
+	bodyPiece  = 32 << 10
 )
 
-// An incoming is a body that is being read. It is kept in pieces, because a growing slice would take more than its place.
+// An incoming is a body that is being read. It is kept in pieces, because a growing slice would take more than its size.
 type incoming struct {
-	from   io.Reader
-	pieces [][]byte
-	size   int64
-	ended  bool
-	place  *place // nil if it is in no room
+	from     io.Reader
+	pieces   [][]byte
+	size     int64
+	ended    bool
+	timedOut bool
+	place    place
 }
 
 // receiveBody reads the bytes of the body into c.body. A large body then has a turn, until releaseBody.
 func (c *call) receiveBody() error {
 	in := &incoming{from: c.r.Body}
-	defer func() { in.place.leave() }()
-	if err := c.receiveIfSmall(in); err != nil {
-		return err
-	}
+	defer in.place.leave()
 	var err error
-	switch {
-	case in.ended:
-	case c.r.ProtoMajor > 1:
-		err = c.receiveInRoom(in)
-	default:
-		err = c.receiveInTurn(in)
+	if c.r.ProtoMajor > 1 {
+		err = c.receiveOverHTTP2(in)
+	} else {
+		err = c.receiveOverHTTP1(in)
 	}
 	if err == nil && in.size > largeBody && c.endTurn == nil {
 		err = c.awaitTurn()
@@ -75,115 +71,131 @@ func (c *call) receiveBody() error {
 	return nil
 }
 
-// receiveIfSmall reads a body that is not large. Of an unannounced one, it may read only the beginning.
-func (c *call) receiveIfSmall(in *incoming) error {
-	isAnnounced := c.r.ContentLength >= 0
-	if c.r.ContentLength > largeBody {
-		return nil
-	}
-	from := in.from
-	if !isAnnounced {
-		from = io.LimitReader(from, smallBody+1)
-	}
-	first, err := io.ReadAll(from)
-	if err != nil {
-		return c.unreadable(err)
-	}
-	in.add(first)
-	in.ended = isAnnounced || in.size <= smallBody
-	if in.ended {
-		return nil
-	}
-	in.place = c.h.anteroom.enter(largeBody, anteroomSize)
-	for in.place != nil && !in.ended && in.size <= largeBody {
+// mayBeSmall reports whether the body has more bytes, and is not known to be large.
+func (c *call) mayBeSmall(in *incoming) bool {
+	return !in.ended && max(in.size, c.r.ContentLength) <= largeBody
+}
+
+// receiveOverHTTP2 reads a large body into the waiting room, or in a free turn if the room is full.
+func (c *call) receiveOverHTTP2(in *incoming) error {
+	for c.mayBeSmall(in) {
 		if err := in.readPiece(); err != nil {
 			return c.unreadable(err)
 		}
 	}
-	return nil
-}
-
-// receiveInRoom reads the rest of a body into the waiting room.
-func (c *call) receiveInRoom(in *incoming) error {
-	size := c.r.ContentLength
-	if size > c.maxBody() { // a repeat would not help
+	if in.ended && in.size <= largeBody {
+		return nil
+	}
+	if c.r.ContentLength > c.maxBody() { // a repeat would not help
 		return c.bodyTooLarge(c.maxBody())
 	}
-	if size < 0 {
-		size = assumedSize
+	in.place.room = &c.h.waitingRoom
+	// The stream's buffer counts from the start, so that a crowd is refused before it has filled all its buffers.
+	buffered := min(c.r.ContentLength, streamBuffer)
+	for in.place.grow(max(in.size, buffered)) {
+		if in.ended {
+			return nil
+		}
+		if err := in.readPiece(); err != nil {
+			return c.unreadable(err)
+		}
 	}
-	in.place.leave()
-	in.place = c.h.waitingRoom.enter(size, waitingRoomSize)
-	if in.place == nil {
+	if !c.takeFreeTurn() {
 		return noRoom()
 	}
+	return c.receiveInTurn(in)
+}
+
+// receiveOverHTTP1 reads a small body at once, and a large one in its turn.
+func (c *call) receiveOverHTTP1(in *incoming) error {
+	in.place.room = &c.h.anteroom
+	for c.mayBeSmall(in) {
+		if c.r.ContentLength < 0 && in.size > smallBody && !in.place.grow(in.size) {
+			break
+		}
+		if err := in.readPiece(); err != nil {
+			return c.unreadable(err)
+		}
+	}
+	if in.ended {
+		return nil
+	}
+	return c.receiveAfterWait(in)
+}
+
+// receiveAfterWait leaves the rest of a body in the network until its turn. The wait must not count against the server's
+// ReadTimeout.
+func (c *call) receiveAfterWait(in *incoming) error {
+	if c.takeFreeTurn() {
+		return c.receiveInTurn(in)
+	}
+	if timeout := c.readTimeout(); timeout > 0 {
+		connection := http.NewResponseController(c.w)
+		if connection.SetReadDeadline(time.Time{}) != nil {
+			return c.receiveBeforeDeadline(in)
+		}
+		in.from = &timedReader{from: in.from, connection: connection, timeout: timeout}
+	}
+	if err := c.awaitTurn(); err != nil {
+		return err
+	}
+	return c.receiveInTurn(in)
+}
+
+// receiveBeforeDeadline reads the rest of a body whose deadline cannot be moved, so it does not wait first. The exception
+// is a trigger with a Content-Length: those come in crowds, which would not fit into memory.
+func (c *call) receiveBeforeDeadline(in *incoming) error {
+	if !c.route.triggers || c.r.ContentLength <= largeBody {
+		return c.receiveRest(in)
+	}
+	if err := c.awaitTurn(); err != nil {
+		return err
+	}
+	err := c.receiveInTurn(in)
+	if in.timedOut {
+		return noRoom()
+	}
+	return err
+}
+
+// receiveInTurn reads the rest of a body that has its turn. A slow sender loses the turn.
+func (c *call) receiveInTurn(in *incoming) error {
+	in.place.leave()
+	slow := time.AfterFunc(uploadPatience, c.endTurn)
+	err := c.receiveRest(in)
+	if !slow.Stop() {
+		c.endTurn() // the timer's call may not have run yet
+		c.endTurn = nil
+	}
+	return err
+}
+
+func (c *call) receiveRest(in *incoming) error {
 	for !in.ended {
 		if err := in.readPiece(); err != nil {
 			return c.unreadable(err)
 		}
-		if in.size > in.place.size && !in.place.resize(in.size, overfullSize) {
-			return noRoom()
-		}
 	}
 	return nil
-}
-
-// receiveInTurn leaves the rest of a body in the network until its turn.
-func (c *call) receiveInTurn(in *incoming) error {
-	mustWait := len(c.h.largeBodies) == cap(c.h.largeBodies)
-	if err := c.awaitTurn(); err != nil {
-		return err
-	}
-	if mustWait {
-		c.restartReadTimeout()
-	}
-	in.place.leave()
-	in.place = nil
-	slow := time.AfterFunc(uploadPatience, c.endTurn)
-	var err error
-	for err == nil && !in.ended {
-		err = in.readPiece()
-	}
-	if !slow.Stop() {
-		c.endTurn = nil
-	}
-	if err != nil {
-		return c.unreadable(err)
-	}
-	return nil
-}
-
-// restartReadTimeout keeps the wait for a turn from counting against the sender.
-func (c *call) restartReadTimeout() {
-	if server, ok := c.ctx.Value(http.ServerContextKey).(*http.Server); ok && server.ReadTimeout > 0 {
-		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(server.ReadTimeout)) // not every writer can
-	}
 }
 
 // readPiece reads the next piece. Unlike io.ReadFull, it tells the end of a body from a broken connection.
 func (in *incoming) readPiece() (err error) {
-	stalled := time.AfterFunc(stallPatience, in.place.leave)
-	piece := make([]byte, bodyPiece)
+	piece := make([]byte, min(max(in.size, firstPiece), bodyPiece))
 	filled := 0
 	for err == nil && filled < len(piece) {
 		var n int
 		n, err = in.from.Read(piece[filled:])
 		filled += n
 	}
-	if !stalled.Stop() {
-		in.place.comeBack()
-	}
-	in.add(piece[:filled])
+	in.pieces = append(in.pieces, piece[:filled])
+	in.size += int64(filled)
 	in.ended = err == io.EOF
+	in.timedOut = errors.Is(err, os.ErrDeadlineExceeded)
 	if in.ended {
 		return nil
 	}
 	return err
-}
-
-func (in *incoming) add(piece []byte) {
-	in.pieces = append(in.pieces, piece)
-	in.size += int64(len(piece))
 }
 
 // unreadable converts an error of reading the body to an answer.
@@ -195,20 +207,35 @@ func (c *call) unreadable(err error) error {
 	return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
 }
 
-// noRoom refuses a body that could wait only by blocking the other streams of its connection.
+// noRoom refuses a body that cannot wait for its turn.
 func noRoom() problem {
 	return problem{Status: http.StatusServiceUnavailable, Code: codeBusy, isRoutine: true,
-		Detail: "too many large requests are waiting on HTTP/2 streams; this one had no effect, so send it again after Retry-After"}
+		Detail: "too many large requests are waiting; this one had no effect, so send it again after Retry-After"}
+}
+
+// takeFreeTurn reports whether the call has got a turn without waiting.
+func (c *call) takeFreeTurn() bool {
+	select {
+	case c.h.largeBodies <- struct{}{}:
+		c.beginTurn()
+		return true
+	default:
+		return false
+	}
 }
 
 func (c *call) awaitTurn() error {
 	select {
 	case c.h.largeBodies <- struct{}{}:
-		c.endTurn = sync.OnceFunc(func() { <-c.h.largeBodies })
+		c.beginTurn()
 		return nil
 	case <-c.ctx.Done():
 		return c.ctx.Err()
 	}
+}
+
+func (c *call) beginTurn() {
+	c.endTurn = sync.OnceFunc(func() { <-c.h.largeBodies })
 }
 
 // releaseBody frees a large body, and ends its turn. Call it before you wait for an execution, or for the caller to read

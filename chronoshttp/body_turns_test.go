@@ -125,6 +125,7 @@ func withJob(t *testing.T, test func(t *testing.T, r *rig)) {
 func TestEachRouteTakesTurns(t *testing.T) {
 	withJob(t, func(t *testing.T, r *rig) {
 		fill := strings.NewReplacer("{id}", "a")
+		tried := 0
 		for _, rt := range routes {
 			if rt.body == nil && !rt.isBulk() {
 				continue
@@ -143,7 +144,11 @@ func TestEachRouteTakesTurns(t *testing.T) {
 				wantStatus(t, rt.name+" before its turn", 0, large)
 				release()
 				wantStatus(t, rt.name, http.StatusBadRequest, small, large)
+				tried++
 			}
+		}
+		if least := 10 * len(ways); tried < least {
+			t.Errorf("tried %d large requests, want at least %d", tried, least)
 		}
 	})
 }
@@ -177,12 +182,46 @@ func TestSmallBodiesNeverWait(t *testing.T) {
 		for _, how := range ways {
 			wantStatus(t, "with a full waiting room", http.StatusAccepted, r.uploadItem(how, largeBody))
 		}
-		for range anteroomSize/largeBody + 1 {
+		for range anteroomSize/largeBody + 2 {
 			r.uploadItem(chunked, megabyte)
 		}
 		wantStatus(t, "with both rooms full", http.StatusAccepted, r.uploadItem(http1, largeBody), r.uploadItem(http2, largeBody),
-			r.uploadItem(chunked, smallBody), r.uploadItem(unannouncedHTTP2, smallBody))
+			r.uploadItem(chunked, 70<<10), r.uploadItem(chunked, smallBody),
+			r.uploadItem(unannouncedHTTP2, 70<<10), r.uploadItem(unannouncedHTTP2, largeBody))
 	})
+}
+
+func TestAnnouncedSizeIsNotBooked(t *testing.T) {
+	withJob(t, func(t *testing.T, r *rig) {
+		release := r.holdTurns()
+		for range 3 {
+			_, more := r.begin(http2, 5600<<10, 100)
+			defer more(5600 << 10)
+		}
+		u := r.uploadItem(http2, 600<<10)
+		release()
+		wantStatus(t, "beside uploads that have hardly begun", http.StatusAccepted, u)
+	})
+}
+
+func TestFreeTurnPreventsRefusal(t *testing.T) {
+	for _, how := range []way{http2, unannouncedHTTP2} {
+		withJob(t, func(t *testing.T, r *rig) {
+			for range 3 {
+				_, more := r.begin(how, 5600<<10, 5599<<10)
+				defer more(1 << 10)
+			}
+			wantStatus(t, "with a full room", http.StatusAccepted, r.uploadItem(how, 600<<10))
+
+			slow, more := r.begin(how, megabyte, 600<<10)
+			r.pass(uploadPatience)
+			release := r.holdTurns()
+			wantStatus(t, "without a free turn", http.StatusServiceUnavailable, r.uploadItem(how, 600<<10))
+			more(megabyte)
+			release()
+			wantStatus(t, "a slow sender that has lost its turn", http.StatusAccepted, slow)
+		})
+	}
 }
 
 func TestFullWaitingRoomRefuses(t *testing.T) {
@@ -246,7 +285,7 @@ func TestUnannouncedBodiesGrowWithinABound(t *testing.T) {
 				waiting = append(waiting, uploads[i])
 			}
 		}
-		if held := len(waiting) * size; held < waitingRoomSize || held > waitingRoomSize*3/2+size {
+		if held := len(waiting) * size; held < waitingRoomSize || held > waitingRoomSize+size {
 			t.Errorf("the room holds %d bytes", held)
 		}
 		release()
@@ -297,13 +336,19 @@ func emptyPools() {
 
 // serve returns a function that posts an item to a real server, over a single connection if the protocol is HTTP/2.
 func (r *rig) serve(server *http.Server, how way) (post func(size int) int) {
+	server.Handler = r.h
+	send := r.connect(server, how)
+	return func(size int) int { return send("POST", triggerPath, padded(laterItem, size), size) }
+}
+
+// connect starts a real server, and returns a function that sends it a request.
+func (r *rig) connect(server *http.Server, how way) (send func(method, path string, body io.Reader, size int) int) {
 	emptyPools()
 	r.t.Cleanup(emptyPools)
 	var network pipenet.Network
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(how.protocol == 1)
 	protocols.SetUnencryptedHTTP2(how.protocol == 2)
-	server.Handler = r.h
 	server.Protocols = protocols
 	go server.Serve(network.Listen("server:80"))
 	dial := network.Dialer("client")
@@ -318,12 +363,17 @@ func (r *rig) serve(server *http.Server, how way) (post func(size int) int) {
 		transport.CloseIdleConnections()
 		_ = server.Close()
 	})
-	return func(size int) int {
-		var body io.Reader = padded(laterItem, size)
-		if !how.announced {
-			body = io.MultiReader(body)
+	return func(method, path string, body io.Reader, size int) int {
+		req, err := http.NewRequest(method, "http://server"+path, io.MultiReader(body))
+		if err != nil {
+			r.t.Error(err)
+			return 0
 		}
-		answer, err := (&http.Client{Transport: transport}).Post("http://server"+triggerPath, "application/json", body)
+		req.Header.Set("Content-Type", "application/json")
+		if how.announced {
+			req.ContentLength = int64(size)
+		}
+		answer, err := transport.RoundTrip(req)
 		if err != nil {
 			r.t.Error(err)
 			return 0

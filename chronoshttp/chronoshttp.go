@@ -103,7 +103,7 @@ type Handler struct {
 	maxTriggerBody int64
 	largeBodies    chan struct{} // a place for each large body that has its turn
 	waitingRoom    room          // for large bodies that have come over HTTP/2
-	anteroom       room          // for bodies of unknown length, until they end or prove large
+	anteroom       room          // for chunked bodies, until they end or have their turn
 
 	warnedOfFlush sync.Once
 
@@ -121,6 +121,8 @@ func New(c Config) (*Handler, error) {
 		config: c, limits: defaultLimits, log: c.Logger, guard: http.NewCrossOriginProtection(),
 		origins: map[string]bool{}, streams: make(chan struct{}, c.MaxStreams),
 		maxTriggerBody: maxTriggerBody, largeBodies: make(chan struct{}, largeBodiesAtOnce),
+		waitingRoom: room{size: waitingRoomSize},
+		anteroom:    room{size: anteroomSize},
 	}
 	for _, origin := range c.AllowedOrigins {
 		h.origins[origin] = true
