@@ -87,6 +87,24 @@ func TestTargetsOfANamespaceVanish(t *testing.T) {
 	testRules(t, allRules, tests...)
 }
 
+// A job without any target looks like one that has stopped pushing, so it pages until its last samples are an hour old.
+func TestNamespaceVanishesWithItsJobName(t *testing.T) {
+	var input []map[string]string
+	for name, values := range map[string]string{"shop": "1 stale", "blog": "1x90"} {
+		for _, metric := range []string{"up", "chronos_ready"} {
+			series := fmt.Sprintf(`%s{namespace=%q,job=%q,instance="a"}`, metric, name, name)
+			input = append(input, map[string]string{"series": series, "values": values})
+		}
+	}
+	test := map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": []map[string]any{{
+		// Versions of Prometheus differ by a minute, in whether a range includes its start.
+		"expr": `round(sum by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing"}[2h])), 5)`, "eval_time": "90m",
+		"exp_samples": []map[string]any{{"labels": `{alertname="ChronosDown",namespace="shop"}`, "value": 55}},
+	}}}
+	testRules(t, basicRules, test)
+	testRules(t, allRules, test)
+}
+
 func TestSummaryHasOnlyTheCodesOfItsNamespace(t *testing.T) {
 	var input []map[string]string
 	var want []map[string]map[string]string
