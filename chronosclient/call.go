@@ -17,9 +17,6 @@ const (
 
 	firstPause   = 50 * time.Millisecond
 	longestPause = 2 * time.Second
-
-	// turnPatience is how long a client with NoRepeat sends a large request again, while the node has no room for it.
-	turnPatience = time.Minute
 )
 
 var errNoAnswer = errors.New("no answer in time")
@@ -41,7 +38,6 @@ func (c *call) isUncertain() bool { return !c.uncertainSince.IsZero() }
 func (c *call) do(ctx context.Context, r request, out any) error {
 	var last error // why the request is repeated
 	patience := firstPatience
-	lastTurn := time.Now().Add(turnPatience)
 	if r.writes() {
 		r.id = cryptorand.Text()
 	}
@@ -62,12 +58,10 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 			return c.fail(fmt.Errorf("chronosclient: %w", f.err), nil)
 		case ctx.Err() != nil: // an earlier failure says more than this one
 			continue
-		case !c.repeats && (!f.awaitsTurn || time.Now().After(lastTurn)):
+		case !c.repeats:
 			return c.fail(fmt.Errorf("%w: %w", ErrUnavailable, f.err), nil)
 		case errors.Is(f.err, errNoAnswer):
 			patience = min(2*patience, longestPatience)
-		case f.awaitsTurn: // even a refused body takes the node's memory for a moment
-			pause = longestPause
 		}
 		last = f.err
 		r.closesConnection = true

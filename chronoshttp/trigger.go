@@ -59,7 +59,8 @@ func (c *call) noteIfRepeated() error {
 // triggerJob runs a job now, outside its schedule.
 func triggerJob(c *call) error {
 	var body triggerJSON
-	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	defer c.releaseBody()
+	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	inHeader := c.r.Header.Get("Idempotency-Key")
@@ -97,7 +98,8 @@ type triggeredJSON struct {
 // triggerAll stores many triggers of a job.
 func triggerAll(c *call) error {
 	var body triggersJSON
-	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	defer c.releaseBody()
+	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	wait, err := c.waitAfterTrigger()
