@@ -27,19 +27,6 @@ func (c *call) readBody(into any) error {
 	return c.decodeBody(into)
 }
 
-// receiveBody reads the bytes of the body into c.body.
-func (c *call) receiveBody() (err error) {
-	c.body, err = io.ReadAll(c.r.Body)
-	var large *http.MaxBytesError
-	switch {
-	case errors.As(err, &large):
-		return c.bodyTooLarge(large.Limit)
-	case err != nil:
-		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
-	}
-	return nil
-}
-
 // decodeBody checks and decodes c.body.
 func (c *call) decodeBody(into any) error {
 	body := c.body

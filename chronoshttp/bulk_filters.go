@@ -1,7 +1,7 @@
 package chronoshttp
 
 import (
-	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -84,8 +84,11 @@ func (c *call) checkFilterIn(body any) error {
 }
 
 // refuseBody refuses a request whose body has content. Some clients send {} or null with every POST.
-func (c *call) refuseBody() (err error) {
-	c.body, err = io.ReadAll(c.r.Body)
+func (c *call) refuseBody() error {
+	err := c.receiveBody()
+	if err != nil && problemOf(err).Status >= http.StatusInternalServerError { // the server is busy, so the body may be valid
+		return err
+	}
 	content := strings.Join(strings.Fields(string(c.body)), "")
 	if err == nil && (content == "" || content == "{}" || content == "null") {
 		return nil

@@ -112,6 +112,7 @@ func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) ite
 // send answers with a value as JSON.
 func (c *call) send(v any) error {
 	b, err := json.Marshal(v)
+	c.releaseBody()
 	if err := cmp.Or(c.failure, err); err != nil {
 		return err
 	}

@@ -102,6 +102,8 @@ type Handler struct {
 
 	maxTriggerBody int64
 	largeBodies    chan struct{} // a place for each large body that has its turn
+	waitingRoom    room          // for large bodies that have come over HTTP/2
+	anteroom       room          // for chunked bodies, until they end or have their turn
 
 	warnedOfFlush sync.Once
 
@@ -119,6 +121,8 @@ func New(c Config) (*Handler, error) {
 		config: c, limits: defaultLimits, log: c.Logger, guard: http.NewCrossOriginProtection(),
 		origins: map[string]bool{}, streams: make(chan struct{}, c.MaxStreams),
 		maxTriggerBody: maxTriggerBody, largeBodies: make(chan struct{}, largeBodiesAtOnce),
+		waitingRoom: room{size: waitingRoomSize},
+		anteroom:    room{size: anteroomSize},
 	}
 	for _, origin := range c.AllowedOrigins {
 		h.origins[origin] = true
@@ -212,6 +216,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	ctx = chronos.WithNote(ctx, call.param(paramNote.name))
 	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds = &call.bounds })
 	r.Body = http.MaxBytesReader(w, r.Body, call.maxBody())
+	defer call.releaseBody() // also after a panic
 	err := rt.checkParams(&call)
 	if err == nil {
 		err = call.checkFilters()
@@ -225,6 +230,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	if err == nil {
 		err = rt.run(&call)
 	}
+	call.releaseBody()
 	if err != nil {
 		h.fail(w, r, call.withEarlierEffect(cmp.Or(call.failure, err)))
 	} else if call.leftOut > 0 {
@@ -238,7 +244,10 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return // nobody listens any more
 	}
 	p := problemOf(err)
-	if p.Status >= http.StatusInternalServerError && p.Code != codeNoStreaming { // that one is logged once
+	switch {
+	case p.isRoutine:
+		h.log.Debug("chronoshttp: asked the caller to repeat a request", "method", r.Method, "path", r.URL.Path, "error", err)
+	case p.Status >= http.StatusInternalServerError && p.Code != codeNoStreaming: // that one is logged once
 		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err,
 			"advice", "if this repeats, run chronos status against this node")
 	}

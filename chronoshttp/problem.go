@@ -52,7 +52,7 @@ var titles = map[string]string{
 	codeNoLeader:        "Nothing can be committed at the moment",
 	codeDiskFull:        "The disk is full",
 	codeUnavailable:     "The scheduler does not work",
-	codeBusy:            "Too many streams of events are open",
+	codeBusy:            "Too many streams of events or large requests are open",
 	codeNoStreaming:     "Events cannot be streamed",
 	codeTimeout:         "It took too long",
 	codeInternal:        "Something went wrong",
@@ -78,6 +78,7 @@ type problem struct {
 
 	challenge string
 	allow     string
+	isRoutine bool // it needs no warning in the log, whatever its status
 }
 
 // fieldProblem names what is wrong with one field.

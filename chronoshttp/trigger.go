@@ -59,8 +59,7 @@ func (c *call) noteIfRepeated() error {
 // triggerJob runs a job now, outside its schedule.
 func triggerJob(c *call) error {
 	var body triggerJSON
-	defer c.releaseBody()
-	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	inHeader := c.r.Header.Get("Idempotency-Key")
@@ -98,8 +97,7 @@ type triggeredJSON struct {
 // triggerAll stores many triggers of a job.
 func triggerAll(c *call) error {
 	var body triggersJSON
-	defer c.releaseBody()
-	if err := cmp.Or(c.readTriggers(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
+	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
 	wait, err := c.waitAfterTrigger()

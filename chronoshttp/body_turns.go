@@ -1,0 +1,203 @@
+package chronoshttp
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+)
+
+// A request needs several times the size of its body in memory, so large bodies take turns. Where a body waits depends on
+// the protocol:
+//
+//   - Over HTTP/1, it stays unread in the network.
+//   - Over HTTP/2, an unread body is in net/http's memory, and fills the window of its connection, which blocks the other
+//     streams. So the handler reads it at once, into a waiting room. If that is full and no turn is free, it refuses the body.
+const (
+	// The parts in which chronosclient sends a list of small items stay below largeBody.
+	largeBody         = 520 << 10
+	largeBodiesAtOnce = 2
+	// uploadPatience is how long a slow sender keeps its turn, or its place in the waiting room.
+	uploadPatience = time.Second
+
+	waitingRoomSize = 16 << 20
+	// unannouncedSize is what a large body of unknown length counts in the waiting room until it has arrived.
+	unannouncedSize = 1 << 20
+
+	// A body in chunks shows its size only while it is read, and any number of them may wait with what has been read. So
+	// one is read beyond smallChunked only with a place in an anteroom, or in its turn.
+	smallChunked = 128 << 10
+	anteroomSize = 8 << 20
+)
+
+// receiveBody reads the bytes of the body into c.body. A large body then has a turn, until releaseBody.
+func (c *call) receiveBody() error {
+	in := &incoming{from: c.r.Body}
+	receive := c.receiveOverHTTP1
+	if c.r.ProtoMajor > 1 {
+		receive = c.receiveOverHTTP2
+	}
+	if err := receive(in); err != nil {
+		return err
+	}
+	c.body = in.bytes()
+	return nil
+}
+
+// receiveOverHTTP2 reads a large body into the waiting room, or in a free turn if the room is full.
+func (c *call) receiveOverHTTP2(in *incoming) error {
+	if c.r.ContentLength > c.maxBody() { // a repeat would not help
+		return c.bodyTooLarge(c.maxBody())
+	}
+	if c.r.ContentLength <= largeBody {
+		in.readBeyond(largeBody)
+		if in.size <= largeBody {
+			return c.acceptReceived(in)
+		}
+	}
+	size := c.r.ContentLength
+	if size < 0 {
+		size = unannouncedSize
+	}
+	place := c.h.waitingRoom.enter(size)
+	if place == nil {
+		if !c.takeFreeTurn() {
+			return noRoom()
+		}
+		return c.receiveInTurn(in)
+	}
+	defer place.leave()
+	slow := time.AfterFunc(uploadPatience, place.leave)
+	in.readRest()
+	slow.Stop()
+	place.resize(in.size)
+	return c.acceptReceived(in)
+}
+
+// receiveOverHTTP1 reads a small body at once, and a large one in its turn.
+func (c *call) receiveOverHTTP1(in *incoming) error {
+	if c.r.ContentLength < 0 {
+		in.readBeyond(smallChunked)
+	} else if c.r.ContentLength <= largeBody {
+		in.readRest()
+	}
+	if c.r.ContentLength < 0 && in.hasMore() {
+		if place := c.h.anteroom.enter(largeBody); place != nil {
+			defer place.leave()
+			in.readBeyond(largeBody)
+		}
+	}
+	switch {
+	case !in.hasMore():
+		return c.acceptReceived(in)
+	case c.takeFreeTurn():
+		return c.receiveInTurn(in)
+	case canSetReadDeadline(c.w):
+		return c.receiveAfterWait(in)
+	default:
+		return c.receiveBeforeDeadline(in)
+	}
+}
+
+// receiveAfterWait leaves the rest of a body in the network until its turn. The wait does not count against a deadline.
+func (c *call) receiveAfterWait(in *incoming) error {
+	if err := c.awaitTurn(c.ctx); err != nil {
+		return err
+	}
+	in.from = c.withNewDeadlines(in.from)
+	return c.receiveInTurn(in)
+}
+
+// receiveBeforeDeadline is receiveAfterWait where a middleware hides the deadline.
+func (c *call) receiveBeforeDeadline(in *incoming) error {
+	ctx := c.ctx
+	// Triggers with a Content-Length come in crowds, which would not fit into memory if they were read before their turn.
+	if timeout := c.readTimeout(); timeout > 0 && (c.r.ContentLength < 0 || !c.route.triggers) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout/2)
+		defer cancel()
+	}
+	var err error
+	switch {
+	case c.awaitTurn(ctx) == nil:
+		err = c.receiveInTurn(in)
+	case c.ctx.Err() != nil:
+		return c.ctx.Err()
+	default:
+		in.readRest()
+		err = c.acceptReceived(in)
+	}
+	if errors.Is(in.err, os.ErrDeadlineExceeded) { // it may be the fault of the wait
+		return noRoom()
+	}
+	return err
+}
+
+// receiveInTurn reads the rest of a body that has its turn. A slow sender loses the turn, and waits for another.
+func (c *call) receiveInTurn(in *incoming) error {
+	slow := time.AfterFunc(uploadPatience, c.endTurn)
+	in.readRest()
+	if !slow.Stop() {
+		c.endTurn() // the timer's call may not have run yet
+		c.endTurn = nil
+	}
+	return c.acceptReceived(in)
+}
+
+// acceptReceived refuses a body that has failed, and waits until a large one has a turn.
+func (c *call) acceptReceived(in *incoming) error {
+	var large *http.MaxBytesError
+	switch {
+	case errors.As(in.err, &large):
+		return c.bodyTooLarge(large.Limit)
+	case in.err != io.EOF:
+		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
+	case in.size > largeBody && c.endTurn == nil:
+		return c.awaitTurn(c.ctx)
+	}
+	return nil
+}
+
+// noRoom refuses a body that cannot wait for its turn.
+func noRoom() problem {
+	return problem{Status: http.StatusServiceUnavailable, Code: codeBusy, isRoutine: true,
+		Detail: "too many large requests are waiting; this one had no effect, so send it again after Retry-After"}
+}
+
+// takeFreeTurn reports whether the call has got a turn without waiting.
+func (c *call) takeFreeTurn() bool {
+	select {
+	case c.h.largeBodies <- struct{}{}:
+		c.beginTurn()
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *call) awaitTurn(ctx context.Context) error {
+	select {
+	case c.h.largeBodies <- struct{}{}:
+		c.beginTurn()
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (c *call) beginTurn() {
+	c.endTurn = sync.OnceFunc(func() { <-c.h.largeBodies })
+}
+
+// releaseBody frees a large body, and ends its turn. Call it before you wait for an execution, or for the caller to read
+// the answer. It may be repeated.
+func (c *call) releaseBody() {
+	if c.endTurn != nil {
+		c.body = nil
+		c.r.Body = http.NoBody // it may refer to the bytes, for Config.Authorize
+		c.endTurn()
+	}
+}
