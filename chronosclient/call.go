@@ -17,6 +17,9 @@ const (
 
 	firstPause   = 50 * time.Millisecond
 	longestPause = 2 * time.Second
+
+	// turnPatience is how long a client with NoRepeat sends a large request again, while the node has no room for it.
+	turnPatience = time.Minute
 )
 
 var errNoAnswer = errors.New("no answer in time")
@@ -38,6 +41,7 @@ func (c *call) isUncertain() bool { return !c.uncertainSince.IsZero() }
 func (c *call) do(ctx context.Context, r request, out any) error {
 	var last error // why the request is repeated
 	patience := firstPatience
+	lastTurn := time.Now().Add(turnPatience)
 	if r.writes() {
 		r.id = cryptorand.Text()
 	}
@@ -58,10 +62,12 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 			return c.fail(fmt.Errorf("chronosclient: %w", f.err), nil)
 		case ctx.Err() != nil: // an earlier failure says more than this one
 			continue
-		case !c.repeats:
+		case !c.repeats && (!f.awaitsTurn || time.Now().After(lastTurn)):
 			return c.fail(fmt.Errorf("%w: %w", ErrUnavailable, f.err), nil)
 		case errors.Is(f.err, errNoAnswer):
 			patience = min(2*patience, longestPatience)
+		case f.awaitsTurn: // even a refused body takes the node's memory for a moment
+			pause = longestPause
 		}
 		last = f.err
 		r.closesConnection = true

@@ -219,6 +219,29 @@ func TestNoRepeat(t *testing.T) {
 	})
 }
 
+func TestLargeRequestWaitsForItsTurn(t *testing.T) {
+	busy := withProblem(503, "too-many-streams", "")
+	for _, repeats := range []bool{true, false} {
+		play(t, []reply{busy, busy, accepted, busy}, func(t *testing.T, c *Client, s *script) {
+			c.repeats = repeats
+			if _, err := c.Trigger(t.Context(), "job", TriggerRequest{}); err != nil || !slices.Equal(s.retired, []bool{false, true, true}) {
+				t.Errorf("got %v; requests that closed their connection: %v", err, s.retired)
+			}
+			if s.times[1] < time.Second {
+				t.Errorf("the first repeat came after %v, before Retry-After", s.times[1])
+			}
+			wantOnly(t, errOf(c.Trigger(within(t, time.Minute), "job", TriggerRequest{})), ErrUnavailable, context.DeadlineExceeded)
+		})
+	}
+}
+
+func TestNoRepeatGivesUpOnABusyNode(t *testing.T) {
+	play(t, []reply{withProblem(503, "too-many-streams", "")}, func(t *testing.T, c *Client, _ *script) {
+		c.repeats = false
+		wantOnly(t, errOf(c.Trigger(within(t, 2*time.Minute), "job", TriggerRequest{})), ErrUnavailable)
+	})
+}
+
 // A part that was in doubt for a long time leaves the next one no doubt.
 func TestEachPartHasItsOwnDoubt(t *testing.T) {
 	full := withJSON(202, `{"executions": [{}`+strings.Repeat(",{}", partMaxTriggers-1)+`]}`)

@@ -46,6 +46,9 @@ type ResponseError struct {
 	problem problem
 }
 
+// codeBusy is the code with which a node refuses a large request that cannot wait for its turn.
+const codeBusy = "too-many-streams"
+
 // problem is the body of the scheduler's refusals.
 type problem struct {
 	Type, Title, Code, Detail       string
@@ -95,9 +98,10 @@ func (e *ResponseError) isTransient() bool {
 }
 
 // mayFollowEffect reports whether a request with this answer may have changed something. Among the answers with a
-// status of 500 or more, only a missing leader and a full disk rule that out. The others can come after a commit.
+// status of 500 or more, only a missing leader, a full disk and a busy node rule that out.
+// The others can come after a commit.
 func (e *ResponseError) mayFollowEffect() bool {
-	isRefusal := (300 <= e.Status && e.Status < 500) || e.Code == "no-leader" || e.Code == "disk-full"
+	isRefusal := (300 <= e.Status && e.Status < 500) || e.Code == "no-leader" || e.Code == "disk-full" || e.Code == codeBusy
 	return !isRefusal || e.problem.Uncertain || len(e.problem.Stored) > 0
 }
 

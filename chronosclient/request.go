@@ -27,6 +27,7 @@ type request struct {
 	wait         time.Duration // for how long the server may hold it
 	repeatingFor time.Duration // since the first uncertain request; the scheduler refuses a key that may have expired
 	// closesConnection closes the connection after this request. A load balancer may have tied it to a node that has stopped.
+	// And a busy node keeps a buffer of up to 1 MiB for each HTTP/2 connection that has carried a large body.
 	closesConnection bool
 }
 
@@ -53,6 +54,7 @@ type failure struct {
 	mayHaveEffect bool          // the server may have carried out the request
 	mayBeRepeat   bool          // a node that cannot work has refused it, but a proxy may have tried another node first
 	isVerdict     bool          // a node that works has refused it
+	awaitsTurn    bool          // a node that works has no room for its body at the moment
 	retryAfter    time.Duration // what a proxy has asked for
 }
 
@@ -138,6 +140,7 @@ func (r request) badAnswer(resp response) *failure {
 		err: e, transient: e.isTransient(), mayHaveEffect: e.mayFollowEffect(), retryAfter: retryAfter,
 		mayBeRepeat: isOfScheduler && e.isTransient() && r.proxyMayRepeat(resp),
 		isVerdict:   isOfScheduler && !e.isTransient(),
+		awaitsTurn:  e.Code == codeBusy,
 	}
 }
 

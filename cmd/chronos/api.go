@@ -235,9 +235,29 @@ func problemOf(resp *http.Response) error {
 	return &p
 }
 
+// turnPatience is how long a command repeats a request for whose body the server has no room.
+const turnPatience = time.Minute
+
+// sendInTurn is send, but repeats a request while the server has no room for its body.
+func (a *api) sendInTurn(ctx context.Context, method, path string, body any) (*http.Response, error) {
+	lastTurn := time.Now().Add(turnPatience)
+	for {
+		resp, err := a.send(ctx, method, path, body, nil)
+		var refused *apiError
+		if !errors.As(err, &refused) || refused.Code != "too-many-streams" || time.Now().After(lastTurn) {
+			return resp, err
+		}
+		select {
+		case <-time.After(time.Second): // the server's Retry-After
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
 // call makes a request, and decodes its answer into out.
 func (a *api) call(ctx context.Context, method, path string, body, out any) error {
-	resp, err := a.send(ctx, method, path, body, nil)
+	resp, err := a.sendInTurn(ctx, method, path, body)
 	if err != nil {
 		return err
 	}

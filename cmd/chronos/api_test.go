@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/chronos-go/chronos"
 )
@@ -44,6 +45,50 @@ func TestFailuresOfTheSharedClient(t *testing.T) {
 	}
 	if requests != 2 {
 		t.Errorf("two commands have made %d requests", requests)
+	}
+}
+
+func TestLargeRequestsWaitForTheirTurn(t *testing.T) {
+	for _, args := range [][]string{{"trigger", "job"}, {"pause", "job"}} {
+		synctest.Test(t, func(t *testing.T) {
+			posts := 0
+			w := newTerminal(t)
+			w.transport = recorded(func(w http.ResponseWriter, r *http.Request) {
+				if body, _ := io.ReadAll(r.Body); len(body) > 0 {
+					posts++
+				}
+				if posts < 3 {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					io.WriteString(w, `{"type": "#too-many-streams", "status": 503, "code": "too-many-streams"}`)
+					return
+				}
+				w.WriteHeader(http.StatusConflict)
+				io.WriteString(w, `{"type": "#conflict", "status": 409, "code": "conflict", "detail": "it had its turn"}`)
+			})
+			if got := w.want(exitFailed, args...); !strings.Contains(got, "it had its turn") {
+				t.Errorf("%v says %q after %d requests", args, got, posts)
+			}
+		})
+	}
+}
+
+func TestCommandGivesUpOnABusyServer(t *testing.T) {
+	for _, args := range [][]string{{"trigger", "job"}, {"pause", "job"}} {
+		synctest.Test(t, func(t *testing.T) {
+			requests := 0
+			w := newTerminal(t)
+			w.transport = recorded(func(w http.ResponseWriter, _ *http.Request) {
+				requests++
+				if requests > 200 {
+					t.Fatalf("%v does not give up", args)
+				}
+				w.WriteHeader(http.StatusServiceUnavailable)
+				io.WriteString(w, `{"type": "#too-many-streams", "status": 503, "code": "too-many-streams", "detail": "no room"}`)
+			})
+			if got := w.want(exitFailed, args...); !strings.Contains(got, "no room") {
+				t.Errorf("%v says %q", args, got)
+			}
+		})
 	}
 }
 
