@@ -105,46 +105,62 @@ func (w wrappedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 // opaqueWriter is the ResponseWriter of a middleware that has no Unwrap.
 type opaqueWriter struct{ http.ResponseWriter }
 
-func TestWaitBehindAWriterWithoutDeadlines(t *testing.T) {
+// hidingDeadlines returns a server whose middleware sets deadlines that the handler can neither see nor change.
+func (r *rig) hidingDeadlines() *http.Server {
+	return &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readTimeout))
+		r.h.ServeHTTP(opaqueWriter{w}, req)
+	})}
+}
+
+func TestTriggersWaitBehindHiddenDeadlines(t *testing.T) {
 	for _, c := range []struct {
-		name                  string
-		how                   way
-		method, path, content string
-		wait                  time.Duration
-		want                  int
+		name string
+		how  way
+		wait time.Duration
+		want int
 	}{
-		{"chunks", chunked, "POST", triggerPath, laterItem, time.Minute, http.StatusAccepted},
-		{"a job", http1, "PUT", base + "/jobs/b", `{"definition":{"handler":"ok"}}`, time.Minute, http.StatusOK},
-		{"an announced trigger", http1, "POST", triggerPath, laterItem, time.Second, http.StatusAccepted},
-		{"an announced trigger, too late", http1, "POST", triggerPath, laterItem, time.Minute, http.StatusServiceUnavailable},
+		{"in chunks", chunked, time.Minute, http.StatusAccepted},
+		{"over HTTP/2", http2, time.Minute, http.StatusAccepted},
+		{"unread", http1, time.Second, http.StatusAccepted},
+		{"unread for too long", http1, time.Minute, http.StatusServiceUnavailable},
 	} {
 		withJob(t, func(t *testing.T, r *rig) {
-			send := r.connect(behind(func(w http.ResponseWriter, req *http.Request) {
-				r.h.ServeHTTP(opaqueWriter{w}, req)
-			}), c.how)
-			equal(t, c.name, r.afterWait(c.wait, func() int { return send(c.method, c.path, padded(c.content, megabyte), megabyte) }), c.want)
+			send := r.connect(r.hidingDeadlines(), c.how)
+			began := time.Now()
+			status := r.afterWait(c.wait, func() int {
+				defer func() { equal(t, c.name+": has waited", time.Since(began) >= c.wait, true) }()
+				return send("POST", triggerPath, padded(laterItem, megabyte), megabyte)
+			})
+			equal(t, c.name, status, c.want)
 			r.pass(time.Second) // the server closes a broken connection after a pause
 		})
 	}
 }
 
-func TestChunksWaitForHalfAHiddenDeadline(t *testing.T) {
+func TestOtherRoutesDoNotWaitBehindHiddenDeadlines(t *testing.T) {
+	for _, how := range ways {
+		withJob(t, func(t *testing.T, r *rig) {
+			send := r.connect(r.hidingDeadlines(), how)
+			began := time.Now()
+			status := r.afterWait(time.Minute, func() int {
+				defer func() { equal(t, "wait", time.Since(began).Truncate(time.Second), 0) }()
+				return send("PUT", base+"/jobs/b", padded(`{"definition":{"handler":"ok"}}`, megabyte), megabyte)
+			})
+			equal(t, "status", status, http.StatusOK)
+		})
+	}
+}
+
+func TestSmallChunksDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 	withJob(t, func(t *testing.T, r *rig) {
-		body := &countingReader{}
-		send := r.connect(behind(func(w http.ResponseWriter, req *http.Request) {
-			body.from = req.Body
-			req.Body = io.NopCloser(body)
-			r.h.ServeHTTP(opaqueWriter{w}, req)
-		}), chunked)
-		release := r.holdTurns()
-		status := make(chan int, 1)
-		go func() { status <- send("POST", triggerPath, padded(laterItem, megabyte), megabyte) }()
-		r.pass(readTimeout/2 - time.Millisecond)
-		equal(t, "has left a part in the network", body.read.Load() < megabyte, true)
-		r.pass(time.Millisecond)
-		equal(t, "bytes read after half the timeout", body.read.Load(), megabyte)
-		equal(t, "answers before the turn", len(status), 0)
-		release()
-		equal(t, "status", <-status, http.StatusAccepted)
+		defer r.h.anteroom.enter(anteroomSize).leave()
+		send := r.connect(r.hidingDeadlines(), chunked)
+		began := time.Now()
+		status := r.afterWait(time.Minute, func() int {
+			defer func() { equal(t, "wait", time.Since(began).Truncate(time.Second), 0) }()
+			return send("POST", triggerPath, padded(laterItem, largeBody), largeBody)
+		})
+		equal(t, "status", status, http.StatusAccepted)
 	})
 }

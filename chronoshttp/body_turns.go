@@ -1,7 +1,6 @@
 package chronoshttp
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -16,6 +15,9 @@ import (
 //   - Over HTTP/1, it stays unread in the network.
 //   - Over HTTP/2, an unread body is in net/http's memory, and fills the window of its connection, which blocks the other
 //     streams. So the handler reads it at once, into a waiting room. If that is full and no turn is free, it refuses the body.
+//
+// If a middleware hides the deadlines of the connection, a wait would use them up. Then only triggers take turns, because
+// they come in crowds.
 const (
 	// The parts in which chronosclient sends a list of small items stay below largeBody.
 	largeBody         = 520 << 10
@@ -33,18 +35,30 @@ const (
 	anteroomSize = 8 << 20
 )
 
-// receiveBody reads the bytes of the body into c.body. A large body then has a turn, until releaseBody.
+// receiveBody reads the bytes of the body into c.body. If it takes a turn, it keeps that until releaseBody.
 func (c *call) receiveBody() error {
 	in := &incoming{from: c.r.Body}
-	receive := c.receiveOverHTTP1
-	if c.r.ProtoMajor > 1 {
+	var receive func(*incoming) error
+	switch hidden := !canSetReadDeadline(c.w); {
+	case hidden && !c.route.triggers:
+		receive = c.receiveWithoutTurn
+	case c.r.ProtoMajor > 1:
 		receive = c.receiveOverHTTP2
+	case hidden:
+		receive = c.receiveBehindHiddenDeadlines
+	default:
+		receive = c.receiveOverHTTP1
 	}
 	if err := receive(in); err != nil {
 		return err
 	}
 	c.body = in.bytes()
 	return nil
+}
+
+func (c *call) receiveWithoutTurn(in *incoming) error {
+	in.readRest()
+	return c.refuseFailed(in)
 }
 
 // receiveOverHTTP2 reads a large body into the waiting room, or in a free turn if the room is full.
@@ -95,42 +109,34 @@ func (c *call) receiveOverHTTP1(in *incoming) error {
 		return c.acceptReceived(in)
 	case c.takeFreeTurn():
 		return c.receiveInTurn(in)
-	case canSetReadDeadline(c.w):
-		return c.receiveAfterWait(in)
 	default:
-		return c.receiveBeforeDeadline(in)
+		return c.receiveAfterWait(in)
 	}
 }
 
 // receiveAfterWait leaves the rest of a body in the network until its turn. The wait does not count against a deadline.
 func (c *call) receiveAfterWait(in *incoming) error {
-	if err := c.awaitTurn(c.ctx); err != nil {
+	if err := c.awaitTurn(); err != nil {
 		return err
 	}
 	in.from = c.withNewDeadlines(in.from)
 	return c.receiveInTurn(in)
 }
 
-// receiveBeforeDeadline is receiveAfterWait where a middleware hides the deadline.
-func (c *call) receiveBeforeDeadline(in *incoming) error {
-	ctx := c.ctx
-	// Triggers with a Content-Length come in crowds, which would not fit into memory if they were read before their turn.
-	if timeout := c.readTimeout(); timeout > 0 && (c.r.ContentLength < 0 || !c.route.triggers) {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, timeout/2)
-		defer cancel()
-	}
-	var err error
-	switch {
-	case c.awaitTurn(ctx) == nil:
-		err = c.receiveInTurn(in)
-	case c.ctx.Err() != nil:
-		return c.ctx.Err()
-	default:
+// receiveBehindHiddenDeadlines leaves a trigger in the network only if it is announced as large.
+func (c *call) receiveBehindHiddenDeadlines(in *incoming) error {
+	if c.r.ContentLength <= largeBody {
 		in.readRest()
-		err = c.acceptReceived(in)
+		return c.acceptReceived(in)
 	}
-	if errors.Is(in.err, os.ErrDeadlineExceeded) { // it may be the fault of the wait
+	if c.takeFreeTurn() {
+		return c.receiveInTurn(in)
+	}
+	if err := c.awaitTurn(); err != nil {
+		return err
+	}
+	err := c.receiveInTurn(in)
+	if errors.Is(in.err, os.ErrDeadlineExceeded) { // it may be the fault of the wait, so a repeat may succeed
 		return noRoom()
 	}
 	return err
@@ -149,14 +155,23 @@ func (c *call) receiveInTurn(in *incoming) error {
 
 // acceptReceived refuses a body that has failed, and waits until a large one has a turn.
 func (c *call) acceptReceived(in *incoming) error {
+	if err := c.refuseFailed(in); err != nil {
+		return err
+	}
+	if in.size <= largeBody || c.endTurn != nil {
+		return nil
+	}
+	return c.awaitTurn()
+}
+
+// refuseFailed returns an error unless the whole body has arrived.
+func (c *call) refuseFailed(in *incoming) error {
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(in.err, &large):
 		return c.bodyTooLarge(large.Limit)
 	case in.err != io.EOF:
 		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
-	case in.size > largeBody && c.endTurn == nil:
-		return c.awaitTurn(c.ctx)
 	}
 	return nil
 }
@@ -178,13 +193,13 @@ func (c *call) takeFreeTurn() bool {
 	}
 }
 
-func (c *call) awaitTurn(ctx context.Context) error {
+func (c *call) awaitTurn() error {
 	select {
 	case c.h.largeBodies <- struct{}{}:
 		c.beginTurn()
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	case <-c.ctx.Done():
+		return c.ctx.Err()
 	}
 }
 

@@ -59,6 +59,11 @@ func (u *upload) status() int {
 	return 0
 }
 
+// A timedWriter accepts a read deadline, as the ResponseWriter of a server does.
+type timedWriter struct{ http.ResponseWriter }
+
+func (timedWriter) SetReadDeadline(time.Time) error { return nil }
+
 func (r *rig) upload(how way, method, path string, body io.Reader, size int) *upload {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	u := &upload{countingReader: countingReader{from: body}, cancel: cancel}
@@ -70,7 +75,7 @@ func (r *rig) upload(how way, method, path string, body io.Reader, size int) *up
 	}
 	go func() {
 		w := httptest.NewRecorder()
-		r.h.ServeHTTP(w, req)
+		r.h.ServeHTTP(timedWriter{w}, req)
 		u.answer.Store(w)
 	}()
 	synctest.Wait()
@@ -331,7 +336,7 @@ func TestUnreadAnswersKeepNoTurn(t *testing.T) {
 		for _, content := range []string{`{"definition":{"handler":"ok"}}`, "?"} {
 			req := httptest.NewRequest("PUT", base+"/jobs/b", padded(content, megabyte))
 			req.Header.Set("Content-Type", "application/json")
-			go r.h.ServeHTTP(unreadAnswer{httptest.NewRecorder(), t.Context().Done()}, req)
+			go r.h.ServeHTTP(timedWriter{unreadAnswer{httptest.NewRecorder(), t.Context().Done()}}, req)
 		}
 	})
 }
