@@ -11,13 +11,22 @@ import (
 // must not get unlimited time.
 const piecePatience = time.Minute
 
-// readTimeout returns the ReadTimeout of the request's server, or 0.
-func (c *call) readTimeout() time.Duration {
+// serverTimeouts returns the ReadTimeout and WriteTimeout of the request's server. They are positive if it has them.
+func (c *call) serverTimeouts() (read, write time.Duration) {
 	server, ok := c.ctx.Value(http.ServerContextKey).(*http.Server)
 	if !ok {
-		return 0
+		return 0, 0
 	}
-	return max(server.ReadTimeout, 0)
+	return server.ReadTimeout, server.WriteTimeout
+}
+
+// suspendWriteTimeout keeps a wait from using up the server's WriteTimeout, or the request would take effect and lose its
+// answer. On a server without one, it does nothing, because resume would add a deadline.
+func (c *call) suspendWriteTimeout() (resume func()) {
+	if _, timeout := c.serverTimeouts(); timeout <= 0 {
+		return func() {}
+	}
+	return c.suspendWriteDeadline()
 }
 
 // canSetReadDeadline reports whether an http.ResponseController could do that. To try it would change the deadline.
@@ -37,7 +46,8 @@ func canSetReadDeadline(w http.ResponseWriter) bool {
 // withNewDeadlines replaces the deadline of a body that has waited. A middleware may have allowed more than the server's
 // timeout, and nothing tells how much. So the timeout applies to each piece, not to the whole body.
 func (c *call) withNewDeadlines(body io.Reader) io.Reader {
-	return &timedReader{from: body, connection: http.NewResponseController(c.w), timeout: cmp.Or(c.readTimeout(), piecePatience)}
+	timeout, _ := c.serverTimeouts()
+	return &timedReader{from: body, connection: http.NewResponseController(c.w), timeout: cmp.Or(max(timeout, 0), piecePatience)}
 }
 
 type timedReader struct {

@@ -2,8 +2,12 @@ package chronoshttp
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 )
@@ -163,4 +167,69 @@ func TestSmallChunksDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 		})
 		equal(t, "status", status, http.StatusAccepted)
 	})
+}
+
+func TestWaitDoesNotUseUpTheWriteTimeout(t *testing.T) {
+	for _, how := range ways {
+		withJob(t, func(t *testing.T, r *rig) {
+			post := r.serve(&http.Server{WriteTimeout: 5 * time.Second}, how)
+			equal(t, "status", r.afterWait(time.Hour, func() int { return post(megabyte) }), http.StatusAccepted)
+		})
+	}
+}
+
+// A writeWatcher notes how much time each write deadline gives, or 0 if it is lifted.
+type writeWatcher struct {
+	wrappedWriter
+	given *[]time.Duration
+}
+
+func (w writeWatcher) SetWriteDeadline(at time.Time) error {
+	*w.given = append(*w.given, max(time.Until(at), 0))
+	return nil
+}
+
+func TestWriteDeadlineReturnsAfterTheWait(t *testing.T) {
+	for _, c := range []struct {
+		name                    string
+		timeout, wait, patience time.Duration
+		want                    []time.Duration
+	}{
+		{"no timeout", 0, time.Second, time.Hour, nil},
+		{"no wait", time.Second, 0, time.Hour, nil},
+		{"a short timeout", time.Second, time.Second, time.Hour, []time.Duration{0, writeTimeout}},
+		{"a long timeout", time.Hour, time.Second, time.Hour, []time.Duration{0, time.Hour}},
+		{"the context ends", time.Second, time.Minute, time.Second, []time.Duration{0, writeTimeout}},
+	} {
+		for _, how := range []way{http1, http2} {
+			withJob(t, func(t *testing.T, r *rig) {
+				if c.wait > 0 {
+					defer r.holdTurnsFor(c.wait)()
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), c.patience)
+				defer cancel()
+				ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{WriteTimeout: c.timeout})
+				req := httptest.NewRequestWithContext(ctx, "PUT", base+"/jobs/b", padded("?", megabyte))
+				req.ProtoMajor = how.protocol
+				var given []time.Duration
+				r.h.ServeHTTP(writeWatcher{wrappedWriter{timedWriter{httptest.NewRecorder()}}, &given}, req)
+				if !slices.Equal(given, c.want) {
+					t.Errorf("%s, HTTP/%d: the deadlines gave %v, want %v", c.name, how.protocol, given, c.want)
+				}
+			})
+		}
+	}
+}
+
+// holdTurnsFor takes all turns for a time. wait returns when they are free.
+func (r *rig) holdTurnsFor(d time.Duration) (wait func()) {
+	var holders sync.WaitGroup
+	for range largeBodiesAtOnce {
+		r.h.largeBodies <- struct{}{}
+		holders.Go(func() {
+			time.Sleep(d)
+			<-r.h.largeBodies
+		})
+	}
+	return holders.Wait
 }

@@ -116,6 +116,7 @@ func (c *call) receiveOverHTTP1(in *incoming) error {
 
 // receiveAfterWait leaves the rest of a body in the network until its turn. The wait does not count against a deadline.
 func (c *call) receiveAfterWait(in *incoming) error {
+	defer c.suspendWriteTimeout()()
 	if err := c.awaitTurn(); err != nil {
 		return err
 	}
@@ -158,9 +159,10 @@ func (c *call) acceptReceived(in *incoming) error {
 	if err := c.refuseFailed(in); err != nil {
 		return err
 	}
-	if in.size <= largeBody || c.endTurn != nil {
+	if in.size <= largeBody || c.endTurn != nil || c.takeFreeTurn() {
 		return nil
 	}
+	defer c.suspendWriteTimeout()()
 	return c.awaitTurn()
 }
 

@@ -84,5 +84,6 @@ func removeMember(c *call) error {
 func (c *call) suspendWriteDeadline() (resume func()) {
 	control := http.NewResponseController(c.w)
 	_ = control.SetWriteDeadline(time.Time{}) // not every writer can
-	return func() { _ = control.SetWriteDeadline(time.Now().Add(writeTimeout)) }
+	_, timeout := c.serverTimeouts()
+	return func() { _ = control.SetWriteDeadline(time.Now().Add(max(timeout, writeTimeout))) }
 }
