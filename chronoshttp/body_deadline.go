@@ -1,15 +1,18 @@
 package chronoshttp
 
 import (
-	"cmp"
 	"io"
 	"net/http"
 	"time"
 )
 
-// piecePatience replaces the ReadTimeout of a server that has none. A middleware may have set a deadline, so the sender
-// must not get unlimited time.
-const piecePatience = time.Minute
+const (
+	// shortWait is the wait from which a body gets new read deadlines. They may be stricter than the one they replace.
+	shortWait = time.Second
+	// piecePatience is the least time for a piece of such a body. A middleware may have set a deadline, so the sender must
+	// not get unlimited time even if the server has no ReadTimeout.
+	piecePatience = time.Minute
+)
 
 // serverTimeouts returns the ReadTimeout and WriteTimeout of the request's server. They are positive if it has them.
 func (c *call) serverTimeouts() (read, write time.Duration) {
@@ -47,7 +50,7 @@ func canSetReadDeadline(w http.ResponseWriter) bool {
 // timeout, and nothing tells how much. So the timeout applies to each piece, not to the whole body.
 func (c *call) withNewDeadlines(body io.Reader) io.Reader {
 	timeout, _ := c.serverTimeouts()
-	return &timedReader{from: body, connection: http.NewResponseController(c.w), timeout: cmp.Or(max(timeout, 0), piecePatience)}
+	return &timedReader{from: body, connection: http.NewResponseController(c.w), timeout: max(timeout, piecePatience)}
 }
 
 type timedReader struct {

@@ -71,6 +71,18 @@ func TestWaitKeepsALongUploadAlive(t *testing.T) {
 	})
 }
 
+func TestShortWaitKeepsTheReadDeadline(t *testing.T) {
+	for _, how := range []way{http1, chunked} {
+		withJob(t, func(t *testing.T, r *rig) {
+			send := r.connect(&http.Server{Handler: r.h}, how)
+			item := padded(laterItem, megabyte)
+			pausing := io.MultiReader(io.LimitReader(item, 700<<10), slowReader{http.NoBody, time.Hour}, item)
+			status := r.afterWait(time.Second-time.Millisecond, func() int { return send("POST", triggerPath, pausing, megabyte) })
+			equal(t, "status", status, http.StatusAccepted)
+		})
+	}
+}
+
 func TestWaitOutlastsTheDeadlineOfAMiddleware(t *testing.T) {
 	for _, how := range ways {
 		withJob(t, func(t *testing.T, r *rig) {
@@ -85,7 +97,7 @@ func TestWaitOutlastsTheDeadlineOfAMiddleware(t *testing.T) {
 }
 
 func TestStalledUploadEndsAfterItsWait(t *testing.T) {
-	for timeout, want := range map[time.Duration]time.Duration{readTimeout: readTimeout, 0: piecePatience, -1: piecePatience} {
+	for timeout, want := range map[time.Duration]time.Duration{readTimeout: time.Minute, 0: time.Minute, -1: time.Minute, time.Hour: time.Hour} {
 		withJob(t, func(t *testing.T, r *rig) {
 			stalled, sender := io.Pipe()
 			defer sender.Close()

@@ -114,13 +114,17 @@ func (c *call) receiveOverHTTP1(in *incoming) error {
 	}
 }
 
-// receiveAfterWait leaves the rest of a body in the network until its turn. The wait does not count against a deadline.
+// receiveAfterWait leaves the rest of a body in the network until its turn. The read deadline stays during the wait: if
+// the context ends, net/http reads on, and nothing else would end a stalled connection.
 func (c *call) receiveAfterWait(in *incoming) error {
 	defer c.suspendWriteTimeout()()
+	began := time.Now()
 	if err := c.awaitTurn(); err != nil {
 		return err
 	}
-	in.from = c.withNewDeadlines(in.from)
+	if time.Since(began) >= shortWait {
+		in.from = c.withNewDeadlines(in.from)
+	}
 	return c.receiveInTurn(in)
 }
 
