@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -111,6 +113,25 @@ func TestStalledUploadEndsAfterItsWait(t *testing.T) {
 			r.pass(time.Second) // the server closes such a connection after a pause
 		})
 	}
+}
+
+func TestStalledUploadEndsAfterItsContext(t *testing.T) {
+	withJob(t, func(t *testing.T, r *rig) {
+		stalled, sender := io.Pipe()
+		defer sender.Close()
+		server := behind(func(w http.ResponseWriter, req *http.Request) {
+			ctx, cancel := context.WithTimeout(req.Context(), time.Second)
+			defer cancel()
+			r.h.ServeHTTP(w, req.WithContext(ctx))
+		})
+		var closed atomic.Bool
+		server.ConnState = func(_ net.Conn, state http.ConnState) { closed.Store(state == http.StateClosed) }
+		send := r.connect(server, chunked)
+		defer r.holdTurns()()
+		go send("POST", triggerPath, io.MultiReader(padded("", 600<<10), stalled), megabyte)
+		r.pass(readTimeout + time.Second)
+		equal(t, "the connection is closed", closed.Load(), true)
+	})
 }
 
 // wrappedWriter is the ResponseWriter of a middleware that follows the rules of http.ResponseController.
