@@ -22,7 +22,7 @@ const (
 	// The parts in which chronosclient sends a list of small items stay below largeBody.
 	largeBody         = 520 << 10
 	largeBodiesAtOnce = 2
-	// uploadPatience is how long a slow sender keeps its turn, or its place in the waiting room.
+	// uploadPatience is how long a slow sender keeps its turn, or its place in a room.
 	uploadPatience = time.Second
 
 	waitingRoomSize = 16 << 20
@@ -84,9 +84,7 @@ func (c *call) receiveOverHTTP2(in *incoming) error {
 		return c.receiveInTurn(in)
 	}
 	defer place.leave()
-	slow := time.AfterFunc(uploadPatience, place.leave)
-	in.readRest()
-	slow.Stop()
+	readPatiently(in.readRest, place.leave)
 	place.resize(in.size)
 	return c.acceptReceived(in)
 }
@@ -98,26 +96,31 @@ func (c *call) receiveOverHTTP1(in *incoming) error {
 	} else if c.r.ContentLength <= largeBody {
 		in.readRest()
 	}
+	leaveAnteroom := func() {}
 	if c.r.ContentLength < 0 && in.hasMore() {
 		if place := c.h.anteroom.enter(largeBody); place != nil {
 			defer place.leave()
-			in.readBeyond(largeBody)
+			leaveAnteroom = place.leave
+			readPatiently(func() { in.readBeyond(largeBody) }, place.leave)
+			place.resize(largeBody)
 		}
 	}
-	switch {
-	case !in.hasMore():
+	if !in.hasMore() {
 		return c.acceptReceived(in)
-	case c.takeFreeTurn():
-		return c.receiveInTurn(in)
-	default:
-		return c.receiveAfterWait(in)
 	}
+	if !c.takeFreeTurn() {
+		defer c.suspendWriteTimeout()()
+		if err := c.awaitTurnUnread(in); err != nil {
+			return err
+		}
+	}
+	leaveAnteroom()
+	return c.receiveInTurn(in)
 }
 
-// receiveAfterWait leaves the rest of a body in the network until its turn. The read deadline stays during the wait: if
+// awaitTurnUnread leaves the rest of a body in the network until its turn. The read deadline stays during the wait: if
 // the context ends, net/http reads on, and nothing else would end a stalled connection.
-func (c *call) receiveAfterWait(in *incoming) error {
-	defer c.suspendWriteTimeout()()
+func (c *call) awaitTurnUnread(in *incoming) error {
 	began := time.Now()
 	if err := c.awaitTurn(); err != nil {
 		return err
@@ -125,7 +128,7 @@ func (c *call) receiveAfterWait(in *incoming) error {
 	if time.Since(began) >= shortWait {
 		in.from = c.withNewDeadlines(in.from)
 	}
-	return c.receiveInTurn(in)
+	return nil
 }
 
 // receiveBehindHiddenDeadlines leaves a trigger in the network only if it is announced as large.
@@ -149,13 +152,22 @@ func (c *call) receiveBehindHiddenDeadlines(in *incoming) error {
 
 // receiveInTurn reads the rest of a body that has its turn. A slow sender loses the turn, and waits for another.
 func (c *call) receiveInTurn(in *incoming) error {
-	slow := time.AfterFunc(uploadPatience, c.endTurn)
-	in.readRest()
-	if !slow.Stop() {
-		c.endTurn() // the timer's call may not have run yet
+	if !readPatiently(in.readRest, c.endTurn) {
 		c.endTurn = nil
 	}
 	return c.acceptReceived(in)
+}
+
+// readPatiently calls read, and meanwhile giveWay if that takes uploadPatience. giveWay never runs after it has returned.
+func readPatiently(read, giveWay func()) (wasInTime bool) {
+	giveWay = sync.OnceFunc(giveWay)
+	slow := time.AfterFunc(uploadPatience, giveWay)
+	read()
+	if slow.Stop() {
+		return true
+	}
+	giveWay() // the timer's call may not have run yet
+	return false
 }
 
 // acceptReceived refuses a body that has failed, and waits until a large one has a turn.

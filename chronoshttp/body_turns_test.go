@@ -220,6 +220,60 @@ func TestStalledSendersLeaveTheWaitingRoom(t *testing.T) {
 	}
 }
 
+func TestStalledSendersLeaveTheAnteroom(t *testing.T) {
+	const places = anteroomSize/largeBody + 1
+	withJob(t, func(t *testing.T, r *rig) {
+		release := r.holdTurns()
+		var slow []*upload
+		var senders []func(int)
+		for range places {
+			u, more := r.begin(chunked, megabyte, 200<<10)
+			slow = append(slow, u)
+			senders = append(senders, more)
+		}
+		early := r.uploadItem(chunked, largeBody)
+		r.pass(uploadPatience)
+		wantStatus(t, "beside stalled senders", http.StatusAccepted, r.uploadItem(chunked, largeBody))
+		for _, more := range senders {
+			more(megabyte)
+		}
+		late := r.uploadItem(chunked, largeBody)
+		wantStatus(t, "while the anteroom is full", 0, early, late)
+		release()
+		wantStatus(t, "after the wait", http.StatusAccepted, append(slow, early, late)...)
+	})
+}
+
+func TestTurnEndsThePlaceInTheAnteroom(t *testing.T) {
+	for _, wait := range []time.Duration{0, time.Second} {
+		withJob(t, func(t *testing.T, r *rig) {
+			free := r.holdTurnsFor(wait)
+			synctest.Wait()
+			slow, more := r.begin(chunked, megabyte, 600<<10)
+			free()
+			synctest.Wait()
+			equal(t, "bytes in the anteroom", r.h.anteroom.used, 0)
+			more(megabyte)
+			r.pass(time.Second)
+			wantStatus(t, "in the end", http.StatusAccepted, slow)
+		})
+	}
+}
+
+func TestBodyThatArrivesAsPatienceEndsIsCounted(t *testing.T) {
+	withJob(t, func(t *testing.T, r *rig) {
+		defer r.holdTurns()()
+		const size = largeBody + 1
+		for range 100 { // the order of the two timers varies
+			u := r.upload(http2, "POST", triggerPath, io.MultiReader(padded(laterItem, size), slowReader{http.NoBody, uploadPatience}), size)
+			r.pass(uploadPatience)
+			equal(t, "bytes in the room", r.h.waitingRoom.used, size)
+			u.cancel()
+			synctest.Wait()
+		}
+	})
+}
+
 func TestFreeTurnPreventsRefusal(t *testing.T) {
 	for _, how := range []way{http2, unannouncedHTTP2} {
 		withJob(t, func(t *testing.T, r *rig) {
