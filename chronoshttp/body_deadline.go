@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// shortWait is the wait from which a body gets new read deadlines. They may be stricter than the one they replace.
+	// shortWait is the wait from which a body always gets new read deadlines. They may be stricter than the one they replace.
 	shortWait = time.Second
 	// piecePatience is the least time for a piece of such a body. A middleware may have set a deadline, so the sender must
 	// not get unlimited time even if the server has no ReadTimeout.
@@ -44,6 +44,12 @@ func canSetReadDeadline(w http.ResponseWriter) bool {
 			return false
 		}
 	}
+}
+
+// needsNewDeadlines reports whether a wait may have taken a part of the read deadline that the upload would miss.
+func (c *call) needsNewDeadlines(wait time.Duration) bool {
+	timeout, _ := c.serverTimeouts()
+	return wait >= shortWait || (timeout > 0 && wait >= timeout/10)
 }
 
 // withNewDeadlines replaces the deadline of a body that has waited. A middleware may have allowed more than the server's

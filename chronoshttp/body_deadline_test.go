@@ -74,13 +74,35 @@ func TestWaitKeepsALongUploadAlive(t *testing.T) {
 }
 
 func TestShortWaitKeepsTheReadDeadline(t *testing.T) {
+	for timeout, wait := range map[time.Duration]time.Duration{0: time.Second, readTimeout: readTimeout / 10} {
+		for _, how := range []way{http1, chunked} {
+			withJob(t, func(t *testing.T, r *rig) {
+				send := r.connect(&http.Server{ReadTimeout: timeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+					_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
+					r.h.ServeHTTP(w, req)
+				})}, how)
+				item := padded(laterItem, megabyte)
+				pausing := io.MultiReader(io.LimitReader(item, 700<<10), slowReader{http.NoBody, time.Hour}, item)
+				status := r.afterWait(wait-time.Millisecond, func() int { return send("POST", triggerPath, pausing, megabyte) })
+				equal(t, "status", status, http.StatusAccepted)
+			})
+		}
+	}
+}
+
+func TestShortWaitDoesNotUseUpAShortReadTimeout(t *testing.T) {
 	for _, how := range []way{http1, chunked} {
 		withJob(t, func(t *testing.T, r *rig) {
-			send := r.connect(&http.Server{Handler: r.h}, how)
-			item := padded(laterItem, megabyte)
-			pausing := io.MultiReader(io.LimitReader(item, 700<<10), slowReader{http.NoBody, time.Hour}, item)
-			status := r.afterWait(time.Second-time.Millisecond, func() int { return send("POST", triggerPath, pausing, megabyte) })
-			equal(t, "status", status, http.StatusAccepted)
+			send := r.connect(&http.Server{ReadTimeout: time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				// The upload takes half of the timeout. A pause of the sender would pass during the wait.
+				req.Body = io.NopCloser(io.MultiReader(io.LimitReader(req.Body, 700<<10), slowReader{http.NoBody, time.Second / 2}, req.Body))
+				r.h.ServeHTTP(w, req)
+			})}, how)
+			status := r.afterWait(600*time.Millisecond, func() int {
+				return send("PUT", base+"/jobs/b", padded(`{"definition":{"handler":"ok"}}`, megabyte), megabyte)
+			})
+			equal(t, "status", status, http.StatusOK)
+			r.pass(time.Second) // the server closes a broken connection after a pause
 		})
 	}
 }

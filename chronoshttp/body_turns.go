@@ -125,7 +125,7 @@ func (c *call) awaitTurnUnread(in *incoming) error {
 	if err := c.awaitTurn(); err != nil {
 		return err
 	}
-	if time.Since(began) >= shortWait {
+	if c.needsNewDeadlines(time.Since(began)) {
 		in.from = c.withNewDeadlines(in.from)
 	}
 	return nil
