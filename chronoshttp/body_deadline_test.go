@@ -197,6 +197,18 @@ func TestTriggersWaitBehindHiddenDeadlines(t *testing.T) {
 	}
 }
 
+// A 503 would make the client repeat an upload that is too slow by itself.
+func TestStalledTriggerThatHasNotWaitedIsNotToldToRepeat(t *testing.T) {
+	withJob(t, func(t *testing.T, r *rig) {
+		stalled, sender := io.Pipe()
+		defer sender.Close()
+		send := r.connect(r.hidingDeadlines(), http1)
+		status := send("POST", triggerPath, io.MultiReader(padded("", bodyPiece), stalled), megabyte)
+		equal(t, "status", status, http.StatusBadRequest)
+		r.pass(time.Second) // the server closes such a connection after a pause
+	})
+}
+
 func TestOtherRoutesDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 	for _, how := range ways {
 		withJob(t, func(t *testing.T, r *rig) {
