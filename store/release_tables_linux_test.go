@@ -49,12 +49,23 @@ func readTables(t *testing.T, s *Store) {
 	}
 }
 
+// compacted is a drowsy store with several tables and nothing to compact.
+func compacted(t *testing.T, dir string) *Store {
+	t.Helper()
+	s := drowsy(t, dir, 2)
+	if err := s.Rewrite(t.Context(), atOnce); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(2 * idleAfter)
+	return s
+}
+
 // TestLetGo: a store that dozes has nothing of its tables in memory, also after it was read
 // meanwhile; what is in them is read as before.
 func TestLetGo(t *testing.T) {
 	dir := fastDir(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := drowsy(t, dir, 2)
+		s := compacted(t, dir)
 		readTables(t, s)
 		if calm(t, s); residentKiB(t, s.gen.realDir) != 0 {
 			t.Errorf("%d KiB of the tables are resident once it dozes", residentKiB(t, s.gen.realDir))
@@ -76,7 +87,7 @@ func TestLetGo(t *testing.T) {
 func TestLetGoDozing(t *testing.T) {
 	dir := fastDir(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := drowsy(t, dir, 2)
+		s := compacted(t, dir)
 		g := s.gen
 		if _, ok := g.pauseDueForRelease(); ok {
 			t.Error("before it dozes")
