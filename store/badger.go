@@ -15,7 +15,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 
-	"github.com/chronos-go/chronos/internal/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -41,24 +40,37 @@ const (
 // of a few KiB, as a backlog does.
 const usualQuarters = 3
 
-// leanMemtable is the size at which a memtable is full in a small container. Its table fits into 14 MiB with a backlog, too.
-const leanMemtable = 8 << 20
+// In a small container, a memtable has leanQuarters, and is full at leanMemtable. It cannot be smaller, or a transaction
+// would not take the largest value.
+const (
+	leanQuarters = 2
+	leanMemtable = 6 << 20
+)
+
+// memtableQuarters returns the size of a new memtable, in quarters of memTableSize.
+func (o Options) memtableQuarters() int {
+	if o.lean {
+		return leanQuarters
+	}
+	return usualQuarters
+}
 
 // memTableSizeFor returns the size of the memtable for a Badger in dir.
 func memTableSizeFor(dir string, o Options) int64 {
+	size := memTableSize / 4 * int64(o.memtableQuarters())
 	switch {
 	case o.Temporary && !o.InMemory:
 		return memTableSize / 2 // one part of a large flush still fits into a transaction
-	case !o.InMemory && hasLargeMemtableLog(dir): // the log may have been written with the largest size
+	case !o.InMemory && hasLargeMemtableLog(dir, size): // the log may have been written with the largest size
 		return memTableSize
 	}
-	return memTableSize / 4 * usualQuarters
+	return size
 }
 
-// fitsOneTransaction reports whether one Badger transaction takes this number of changes and bytes, with the
-// usual memtable.
-func fitsOneTransaction(changes, size int) bool {
-	return changes < MaxCells/4*usualQuarters && size < MaxBytes/4*usualQuarters
+// fitsOneTransaction reports whether one Badger transaction takes this number of changes and bytes.
+func (o Options) fitsOneTransaction(changes, size int) bool {
+	quarters := o.memtableQuarters()
+	return changes < MaxCells/4*quarters && size < MaxBytes/4*quarters
 }
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
@@ -72,17 +84,21 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.MemTableSize = memTableSizeFor(dir, o)
 	b.BlockSize = 8 << 10 // with 4 KiB, the unused ends of blocks take a sixth of a buffer, and a table does not fit
 	b.NumMemtables = 1
-	b.BaseTableSize = 1 << 20 // what a compaction holds in memory is a multiple of it
+	// Each of the two compactors fills up to 13 tables at once, in buffers of several times their size. So the tables
+	// are small, and equally so on all levels, or a longer history would need more memory. See also table_count.go.
+	b.BaseTableSize = 1 << 20
+	if o.lean {
+		b.BaseTableSize = 512 << 10
+	}
 	b.TableSizeMultiplier = 1
 	b.NumLevelZeroTables = 2
 	b.NumLevelZeroTablesStall = 3 // from four tables on, Badger merges within level 0, in a buffer of 256 MiB
-	if o.largeCompactions {
-		// Few large compactions take half the processor time at 10,000 executions a second, but
-		// more disk space.
+	if o.InMemory {
+		// Few large compactions take less processor time, and here the memory grows with the state anyway.
 		b.BaseLevelSize = 64 << 20
 		b.NumLevelZeroTables = 5
 		b.NumLevelZeroTablesStall = 10
-		b.TableSizeMultiplier = 2 // the state may be large here, and each table needs a file descriptor
+		b.TableSizeMultiplier = 2
 	}
 	b.NumCompactors = 2
 	if o.NoCompaction || o.Copied || o.defersCompactions() || (o.Temporary && !o.InMemory) {
@@ -140,7 +156,7 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *ba
 		return nil, nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
 	fix = badgerfix.Of(db, log)
-	if container.IsSmall() {
+	if o.lean {
 		fix.LimitMemtables(leanMemtable)
 	}
 	if Narrow && !o.InMemory && !fix.LimitMemtables(narrowMemtable) {
@@ -163,7 +179,7 @@ const smallFiles = 1 << 20
 // log, an interrupted flush, and a compaction. Call it after the logs have been cut to their last entry.
 func bytesNeededToOpen(dir string, o Options, unclean bool) int64 {
 	compactionMax := int64(80 << 20) // see GuardOptions.Floor
-	if o.largeCompactions {
+	if o.onLargeVolume {
 		compactionMax *= 3
 	}
 	if o.defersCompactions() {
@@ -190,29 +206,8 @@ func hasMemtableLog(dir string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".mem") })
 }
 
-// hasLargeMemtableLog reports whether dir has a log that the usual memtable may not take. A record takes less than
+// hasLargeMemtableLog reports whether dir has a log that a memtable of that size may not take. A record takes less than
 // four times as much in a memtable as in its log.
-func hasLargeMemtableLog(dir string) bool {
-	return slices.ContainsFunc(lengthsOf(dir, ".mem"), func(length int64) bool { return 4*length > memTableSize/4*usualQuarters })
-}
-
-// badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.
-type badgerLog struct{ log *slog.Logger }
-
-func (l badgerLog) Errorf(f string, a ...any) {
-	l.log.Error("chronos: Badger failed", "error", badgerText(f, a),
-		"advice", "check whether the disk is full or failing")
-}
-func (l badgerLog) Warningf(f string, a ...any) {
-	l.log.Warn("chronos: Badger warns", "reason", badgerText(f, a),
-		"advice", "if this repeats, check whether the disk is full or failing")
-}
-func (l badgerLog) Infof(f string, a ...any) {
-	l.log.Debug("chronos: Badger reports", "reason", badgerText(f, a))
-}
-func (l badgerLog) Debugf(string, ...any) {}
-
-// badgerText formats a message of Badger, without its final newline.
-func badgerText(format string, args []any) string {
-	return strings.TrimSpace(fmt.Sprintf(format, args...))
+func hasLargeMemtableLog(dir string, size int64) bool {
+	return slices.ContainsFunc(lengthsOf(dir, ".mem"), func(length int64) bool { return 4*length > size })
 }

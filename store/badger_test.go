@@ -134,8 +134,7 @@ func TestLargestMemtableAfterCrash(t *testing.T) {
 	closeResting(t, db)
 }
 
-// The table of a full memtable fits into the buffers that Badger has before it adds one of 16 MiB. What counts as one
-// transaction is one.
+// The table of a full memtable fits into the buffers that Badger has before it adds one of 16 MiB.
 func TestUsualMemtable(t *testing.T) {
 	db := openResting(t, Options{InMemory: true, NoCompaction: true})
 	defer closeResting(t, db)
@@ -154,8 +153,18 @@ func TestUsualMemtable(t *testing.T) {
 	if size := db.Tables()[0].OnDiskSize; size+size/wastedShare > bufferSize {
 		t.Errorf("a table of level 0 has %d bytes", size)
 	}
+}
+
+// What counts as one transaction is one, and so is a part of a large flush.
+func TestFitsOneTransaction(t *testing.T) {
 	const metaRecords, metaBytes = 8, 2_048
-	if fitsOneTransaction(int(db.MaxBatchCount())-metaRecords, 0) || fitsOneTransaction(0, int(db.MaxBatchSize())-metaBytes) {
-		t.Errorf("Badger takes only %d records and %d bytes at once", db.MaxBatchCount(), db.MaxBatchSize())
+	for _, o := range []Options{{}, {lean: true}} {
+		o.Dir, o.NoCompaction, o.NoSync = t.TempDir(), true, true
+		db := openResting(t, o)
+		records, size := int(db.MaxBatchCount())-metaRecords, int(db.MaxBatchSize())-metaBytes
+		if o.fitsOneTransaction(records, 0) || o.fitsOneTransaction(0, size) || !o.fitsOneTransaction(MaxCells/4, maxValue) {
+			t.Errorf("lean %v: Badger takes %d records and %d bytes at once", o.lean, records, size)
+		}
+		closeResting(t, db)
 	}
 }

@@ -84,7 +84,7 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 		return nil
 	}
 	changes, size := g.pending.Size()
-	if !fitsOneTransaction(changes, size) {
+	if !s.opts.fitsOneTransaction(changes, size) {
 		size *= 2 // a large flush is written twice: to a redo file, and to Badger
 	}
 	if g.logSpace.isDeferred.Load() {

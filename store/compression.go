@@ -18,11 +18,16 @@ import (
 // With Zstandard, the tables are a third smaller, but a busy queue needs a tenth more processor time.
 const tableCompression = options.Snappy
 
-// compresses reports whether the files of a state are compressed. That needs buffers for which a small container has no
-// memory, and which overflow on 32 bits (see Narrow).
+// compresses reports whether the snapshots and the log of a state are compressed. That needs buffers for which a tiny
+// container has no memory, and which overflow on 32 bits (see Narrow).
 func (o Options) compresses(level uint32, records uint64) bool {
 	isLarge := level >= codec.CompressedFormat && records >= o.largeRecords
-	return isLarge && !o.InMemory && !o.Temporary && !Narrow && !container.IsSmall()
+	return isLarge && !o.InMemory && !o.Temporary && !Narrow && !container.IsTiny()
+}
+
+// compressesTables reports whether the tables are compressed, too. That doubles the buffers of a compaction.
+func (o Options) compressesTables(level uint32, records uint64) bool {
+	return o.compresses(level, records) && !o.lean
 }
 
 // Compresses reports whether the state is large enough for compression, and this process can afford that.
@@ -31,9 +36,14 @@ func (s *Store) Compresses() bool {
 	return s.opts.compresses(applied.GetLevel(), applied.GetRecords())
 }
 
+func (s *Store) compressesTables() bool {
+	applied := s.applied.Load()
+	return s.opts.compressesTables(applied.GetLevel(), applied.GetRecords())
+}
+
 // compressFromTheStart spares a large state the uncompressed tables of the compactions before its first write.
 func (s *Store) compressFromTheStart() error {
-	if !s.Compresses() || s.opts.Copied {
+	if !s.compressesTables() || s.opts.Copied {
 		return nil
 	}
 	err := s.checkSpace(s.gen)
@@ -48,7 +58,7 @@ func (s *Store) compressFromTheStart() error {
 
 // compressIfLarge has Badger compress its further tables once the state is large. The caller holds g.writing.
 func (s *Store) compressIfLarge(g *generation) error {
-	if g.askedToCompress || !s.Compresses() {
+	if g.askedToCompress || !s.compressesTables() {
 		return nil
 	}
 	if err := s.noteCompressed(g); err != nil { // such as a full disk; the write itself may succeed

@@ -59,7 +59,7 @@ func (f *flushRun) isLarge(l *memory.Layer) bool {
 			}
 		}
 	}
-	return !fitsOneTransaction(len(l.Changes), size)
+	return !f.store.opts.fitsOneTransaction(len(l.Changes), size)
 }
 
 // deferShortLived takes the records that will probably be deleted or rewritten soon out of what the flush

@@ -87,7 +87,7 @@ func (d *generationDraft) add(key, value []byte) (err error) {
 }
 
 func (d *generationDraft) compressIfLarge() error {
-	if d.compressed || !badgerfix.SeesTables || !d.s.opts.compresses(d.level, max(d.expected, d.added)) {
+	if d.compressed || !badgerfix.SeesTables || !d.s.opts.compressesTables(d.level, max(d.expected, d.added)) {
 		return nil
 	}
 	d.compressed = true

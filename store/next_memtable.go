@@ -46,6 +46,9 @@ func (s *Store) beginNextMemtable(g *generation) error {
 	if err := s.removeAllocPool(g); err != nil {
 		return err
 	}
+	if err := s.limitTableCount(g); err != nil {
+		return err
+	}
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}

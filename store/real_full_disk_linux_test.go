@@ -83,7 +83,6 @@ func ballast(t *testing.T, dir string) {
 func fillUp(t *testing.T, dir string) {
 	ballast(t, dir)
 	s := open(t, Options{Dir: dir})
-	t.Logf("large compactions: %v", s.opts.largeCompactions)
 	greed := filepath.Join(dir, "greed")
 	n := 0
 	for round := range 4 {

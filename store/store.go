@@ -88,8 +88,12 @@ type Options struct {
 	largeRecords uint64
 	// untested is the result of badgerfix.Untested, unless a test sets it.
 	untested string
-	// largeCompactions is set if the disk and the memory have space for them.
-	largeCompactions bool
+	// lean trades speed and disk space for memory, in a small container or a test.
+	lean bool
+	// mostTables replaces the result of the function of that name in tests.
+	mostTables int64
+	// onLargeVolume is set if the state may have large tables, and the floor leaves space for their compactions.
+	onLargeVolume bool
 	// onFullDisk opens Badger without allocating its log, which the first write then does.
 	onFullDisk bool
 	// sparseLogs leaves Badger's logs without disk blocks, in tests whose directory is in memory.
@@ -171,6 +175,12 @@ func (o Options) withDefaults() Options {
 	if o.largeRecords == 0 {
 		o.largeRecords = largeRecords
 	}
+	if container.IsSmall() && !o.InMemory {
+		o.lean = true
+	}
+	if o.mostTables == 0 {
+		o.mostTables = mostTables(disk.MostOpenFiles())
+	}
 	if o.untested == "" {
 		o.untested = badgerfix.Untested()
 	}
@@ -224,7 +234,6 @@ func (s *Store) closeFailedOpen() {
 // openMemory creates an empty state in memory.
 func (s *Store) openMemory() error {
 	var err error
-	s.opts.largeCompactions = true // they are faster, and no disk limits them here
 	if s.gen, err = s.startGeneration("memory", "", s.opts); err != nil {
 		return err
 	}
@@ -263,7 +272,7 @@ func (s *Store) openDisk() error {
 	if !s.opts.mayShortenFiles() && !s.opts.Temporary {
 		s.log.Info("chronos: this version of Badger is untested; keeping its files at their full size", "reason", s.opts.untested)
 	}
-	s.opts.largeCompactions = s.guard.HasLargeFloor() && !container.IsSmall()
+	s.opts.onLargeVolume = s.guard.HasLargeFloor()
 	name, err := s.layout.ReadCurrent()
 	if err != nil {
 		return err

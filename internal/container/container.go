@@ -14,15 +14,22 @@ import (
 	"sync"
 )
 
-// roomy is the memory from which on these peaks fit.
-const roomy = 256 << 20
+const (
+	// roomy is the memory from which on these peaks fit.
+	roomy = 384 << 20
+	// tight is the memory below which not even the peaks of Badger's smallest buffers fit.
+	tight = 256 << 20
+)
 
 const unlimited = math.MaxInt64
 
 var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 
-// IsSmall reports whether this process is in a container with little memory.
+// IsSmall reports whether this process is in a container in which Badger needs smaller buffers.
 func IsSmall() bool { return memory() < roomy }
+
+// IsTiny reports whether the container is so small that this is not enough.
+func IsTiny() bool { return memory() < tight }
 
 // readMemory returns the lowest limit of this process's control group and of the groups above it.
 func readMemory(root fs.FS) int64 {

@@ -69,7 +69,7 @@ func TestNewHeapLimit(t *testing.T) {
 	}{
 		"small":       {150 << 20, 100 << 20, func() {}},
 		"tiny":        {48 << 20, leastLimit, func() {}},
-		"roomy":       {roomy, unlimited, func() {}},
+		"256 MiB":     {256 << 20, unlimited, func() {}},
 		"own limit":   {150 << 20, 1 << 30, func() { debug.SetMemoryLimit(1 << 30) }},
 		"own percent": {150 << 20, unlimited, func() { debug.SetGCPercent(20) }},
 		"GOGC":        {150 << 20, unlimited, func() { t.Setenv("GOGC", "100") }},
@@ -114,4 +114,18 @@ func TestLimitFollowsCollections(t *testing.T) {
 		time.Sleep(peakLasts / 50)
 	}
 	t.Error("the limit does not rise")
+}
+
+func TestSizes(t *testing.T) {
+	before := memory
+	t.Cleanup(func() { memory = before })
+	for _, c := range []struct {
+		mib         int64
+		small, tiny bool
+	}{{255, true, true}, {256, true, false}, {383, true, false}, {384, false, false}} {
+		memory = func() int64 { return c.mib << 20 }
+		if IsSmall() != c.small || IsTiny() != c.tiny {
+			t.Errorf("%d MiB: small %v, tiny %v", c.mib, IsSmall(), IsTiny())
+		}
+	}
 }

@@ -18,7 +18,7 @@ const (
 	peakLasts = 5 * time.Second
 )
 
-// LimitHeap gives Go's collector a soft limit in a small container, unless the program has its own settings.
+// LimitHeap gives Go's collector a soft limit in a tiny container, unless the program has its own settings.
 func LimitHeap(log *slog.Logger) {
 	if l := newHeapLimit(memory()); l != nil {
 		log.Info("chronos: set Go's memory limit for this small container; GOMEMLIMIT overrides it", "limit", l.bytes)
@@ -44,7 +44,7 @@ func currentLimit() int64 { return readMetric("/gc/gomemlimit:bytes") }
 // newHeapLimit sets the limit for a container, or returns nil.
 func newHeapLimit(memory int64) *heapLimit {
 	const defaultGOGC = 100
-	if memory >= roomy || os.Getenv("GOMEMLIMIT")+os.Getenv("GOGC") != "" || readMetric("/gc/gogc:percent") != defaultGOGC || currentLimit() != unlimited {
+	if memory >= tight || os.Getenv("GOMEMLIMIT")+os.Getenv("GOGC") != "" || readMetric("/gc/gogc:percent") != defaultGOGC || currentLimit() != unlimited {
 		return nil
 	}
 	usual := max(memory/3*2, leastLimit) // the rest is for the program's code, for mapped files and for the kernel

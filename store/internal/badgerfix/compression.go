@@ -6,7 +6,7 @@ import "github.com/dgraph-io/badger/v4/options"
 // Open would demand a cache of blocks for that, which wakes an idle process, and warns of its hit rate.
 func (c *Control) Compress(how options.CompressionType) {
 	setting := field(c.private, "opt", "Compression")
-	tableSize := field(c.private, "opt", "BaseTableSize")
+	tableSize := c.tableSize()
 	if c.require(setting.CanUint() && tableSize.CanInt() && SeesTables, "no further table is compressed, and only a check of the whole state finds damage in those that are") {
 		setting.SetUint(uint64(how))
 		tableSize.SetInt(tableSize.Int() / 2) // it limits compressed bytes, and a builder holds each block in both forms
