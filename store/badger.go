@@ -40,11 +40,10 @@ const (
 // of a few KiB, as a backlog does.
 const usualQuarters = 3
 
-// In a small container, a memtable has leanQuarters, and is full at leanMemtable. It cannot be smaller, or a transaction
-// would not take the largest value.
+// The memtable of a lean store.
 const (
-	leanQuarters = 2
-	leanMemtable = 6 << 20
+	leanQuarters = 2       // with less, a transaction would not take the largest value
+	leanMemtable = 6 << 20 // the size at which it counts as full
 )
 
 // memtableQuarters returns the size of a new memtable, in quarters of memTableSize.
@@ -92,7 +91,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	}
 	b.TableSizeMultiplier = 1
 	b.NumLevelZeroTables = 2
-	b.NumLevelZeroTablesStall = 3 // from four tables on, Badger merges within level 0, in a buffer of 256 MiB
+	b.NumLevelZeroTablesStall = crowdedLevelZero - 1
 	if o.InMemory {
 		// Few large compactions take less processor time, and here the memory grows with the state anyway.
 		b.BaseLevelSize = 64 << 20
@@ -124,7 +123,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.VerifyValueChecksum = false
 	b.ChecksumVerificationMode = options.NoVerification
 	b.BypassLockGuard = true // the store locks state/LOCK, for all generations
-	b.Logger = badgerLog{log}
+	b.Logger = newBadgerLog(log)
 	return b
 }
 
@@ -145,7 +144,9 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *ba
 	if !o.InMemory {
 		prepareDiscard(dir, o)
 	}
-	db, err = badger.Open(badgerOptions(dir, o, log))
+	if err = emptyCrowdedLevelZero(badgerOptions(dir, o, log)); err == nil {
+		db, err = badger.Open(badgerOptions(dir, o, log))
+	}
 	if err == nil && db.Opts().MemTableSize == memTableSize && !o.NoCompaction {
 		// Close turns the log into a table. Otherwise a process that has run out of memory would need more than before.
 		if err = db.Close(); err == nil {
@@ -179,7 +180,7 @@ const smallFiles = 1 << 20
 // log, an interrupted flush, and a compaction. Call it after the logs have been cut to their last entry.
 func bytesNeededToOpen(dir string, o Options, unclean bool) int64 {
 	compactionMax := int64(80 << 20) // see GuardOptions.Floor
-	if o.onLargeVolume {
+	if o.hasLargeFloor {
 		compactionMax *= 3
 	}
 	if o.defersCompactions() {

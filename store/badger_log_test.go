@@ -14,44 +14,65 @@ func TestBadgerLogYields(t *testing.T) {
 	var hasRun atomic.Bool
 	go hasRun.Store(true)
 	for range 10 { // fewer than the tables that make a deadlock
-		badgerLog{}.Debugf("filled a table")
+		newBadgerLog(nil).Debugf("filled a table")
 	}
 	if !hasRun.Load() {
 		t.Error("a goroutine that is ready has not run")
 	}
 }
 
-// countingLog counts the calls of Debugf.
-type countingLog struct {
-	badgerLog
-	calls atomic.Int64
+// countYields counts the yields of an idle Badger from now on.
+func countYields(db *badger.DB) *atomic.Int64 {
+	var yields atomic.Int64
+	db.Opts().Logger.(*badgerLog).yield = func() { yields.Add(1) }
+	return &yields
 }
 
-func (l *countingLog) Debugf(string, ...any) { l.calls.Add(1) }
-
-// A compaction yields only as often as Badger calls Debugf.
-func TestBadgerLogsEachTableOfACompaction(t *testing.T) {
-	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}.withDefaults()
+func TestCompactionYieldsAfterEachTable(t *testing.T) {
 	if Narrow {
 		t.Skip("Badger does not compact here")
 	}
-	log := &countingLog{badgerLog: badgerLog{o.Logger}}
-	db, err := badger.Open(badgerOptions(o.Dir, o, o.Logger).WithLogger(log).WithCompactL0OnClose(true))
+	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}.withDefaults()
+	db, err := badger.Open(badgerOptions(o.Dir, o, o.Logger).WithCompactL0OnClose(true))
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = db.Update(func(tx *badger.Txn) (err error) {
-		for i := 0; i < 1_000 && err == nil; i++ {
+	yields := countYields(db)
+	for n := range 4 {
+		err := withoutYielding(db, func() error { return putKiBs(db, n*1_000, 1_000) })
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	closeResting(t, db)
+	if tables := len(lengthsOf(o.Dir, ".sst")); tables < 50 || yields.Load() < int64(tables) {
+		t.Errorf("%d yields for %d tables", yields.Load(), tables)
+	}
+}
+
+// putKiBs writes n records of 1 KiB in one transaction.
+func putKiBs(db *badger.DB, from, n int) error {
+	return db.Update(func(tx *badger.Txn) (err error) {
+		for i := from; i < from+n && err == nil; i++ {
 			err = tx.Set(fmt.Append(nil, i), make([]byte, 1<<10))
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	log.calls.Store(0)
-	closeResting(t, db)
-	if tables, calls := len(lengthsOf(o.Dir, ".sst")), log.calls.Load(); tables < 12 || calls < int64(tables) {
-		t.Errorf("%d calls for %d tables", calls, tables)
+}
+
+// Badger logs a commit's last line after it has woken the caller, so now and then one yields.
+func TestFlushesDoNotYield(t *testing.T) {
+	const flushes = 10
+	for name, jobs := range map[string]int{"small": 1, "in parts": MaxBytes / longNote} {
+		s := open(t, Options{Dir: fastDir(t), NoCompaction: true})
+		closeStore(t, s)
+		s = open(t, s.opts) // Badger has not been written to, so nothing logs
+		yields := countYields(s.live().db)
+		for range flushes {
+			jobsWithLongNotes(t, s, 0, jobs)
+		}
+		if n := yields.Load(); n >= 3*flushes {
+			t.Errorf("%s: %d yields in %d flushes", name, n, flushes)
+		}
 	}
 }

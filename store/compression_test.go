@@ -31,7 +31,7 @@ const manyJobs = 1_000
 func compressing(t *testing.T) Options {
 	t.Helper()
 	if Narrow || container.IsSmall() {
-		t.Skip("nothing is compressed here")
+		t.Skip("no table is compressed here")
 	}
 	dir := fastDir(t)
 	return Options{Dir: dir, Guard: noReserve(t, dir), largeRecords: manyJobs}

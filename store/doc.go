@@ -90,8 +90,8 @@
 //     deadlocks.
 //   - A start reads the whole directory before Open returns: about a second per gigabyte from a fast disk.
 //   - Badger writes through memory maps, and a write that finds the disk full ends the process. The guard
-//     keeps 384 MiB free on a volume of 8 GiB or more, else 128 MiB, but at most half of what it can have. Only
-//     the first may have a state with large tables. With the usual ones, at full speed, Badger was measured
+//     keeps 384 MiB free on a volume of 8 GiB or more, else 128 MiB, but at most half of what it can have. The
+//     larger margin is for huge states. With the usual compactions, at full speed, Badger was measured
 //     to write up to 72 MiB after the last commit. In a test, another process filled 20 volumes (tmpfs and
 //     ext4, 256 MiB to 1 GiB) to the last block four times each, at once or a second after a bulk load had
 //     been refused. The process survived on 19 of them and continued once there was free space. Another

@@ -201,7 +201,7 @@ func (g *generation) writeLastPart(p *flushPlan, changes []memory.Change, size i
 			return err
 		}
 	}
-	if err := w.Commit(); err != nil {
+	if err := withoutYielding(g.db, w.Commit); err != nil {
 		return err
 	}
 	if dropRedo {

@@ -51,6 +51,7 @@ type generation struct {
 	tablesReleased     time.Time            // when releaseTables last released the tables
 	closed             bool                 // Badger is closed
 	askedToCompress    bool                 // see compressIfLarge
+	refusedTableSize   int64                // which an untested Badger has not taken; see limitTableCount
 
 	compressed atomic.Bool // some tables are, or soon will be
 	checkWaits atomic.Bool // a call of checkCompacted has yet to look at the tables

@@ -26,7 +26,7 @@ func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
 	if err := s.prepareWrite(g, ownRecordsOnly); err != nil {
 		return err
 	}
-	return g.redo.Switch(g.db, file, changes.Applied)
+	return withoutYielding(g.db, func() error { return g.redo.Switch(g.db, file, changes.Applied) })
 }
 
 // writeParts writes the changes of a flush in as many Badger transactions (parts) as they need. Reads use
@@ -77,7 +77,7 @@ func (g *generation) writePart(changes []memory.Change, size int) error {
 	if err := addChanges(w, changes); err != nil {
 		return err
 	}
-	if err := w.Commit(); err != nil {
+	if err := withoutYielding(g.db, w.Commit); err != nil {
 		return err
 	}
 	return g.allocateAfterWrite(size)

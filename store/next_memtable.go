@@ -26,7 +26,10 @@ func (s *Store) prepareWrite(g *generation, size int) error {
 	if err := s.lengthenLog(g, size); err != nil {
 		return err
 	}
-	return s.compressIfLarge(g)
+	if err := s.compressIfLarge(g); err != nil {
+		return err
+	}
+	return s.limitTableCount(g)
 }
 
 // beginNextMemtable replaces Badger's full memtable. It waits for Badger here, where reads continue.
@@ -46,14 +49,11 @@ func (s *Store) beginNextMemtable(g *generation) error {
 	if err := s.removeAllocPool(g); err != nil {
 		return err
 	}
-	if err := s.limitTableCount(g); err != nil {
-		return err
-	}
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}
 	g.gotWork = time.Now()
-	return s.wakeDiskWatch(g.fix.Next())
+	return s.wakeDiskWatch(withoutYielding(g.db, g.fix.Next))
 }
 
 // removeAllocPool makes Badger free the buffer of each table that it has built. Otherwise it keeps eight buffers,

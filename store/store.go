@@ -92,8 +92,8 @@ type Options struct {
 	lean bool
 	// mostTables replaces the result of the function of that name in tests.
 	mostTables int64
-	// onLargeVolume is set if the state may have large tables, and the floor leaves space for their compactions.
-	onLargeVolume bool
+	// hasLargeFloor is set on a large volume, where a compaction may be large, too; see GuardOptions.Floor.
+	hasLargeFloor bool
 	// onFullDisk opens Badger without allocating its log, which the first write then does.
 	onFullDisk bool
 	// sparseLogs leaves Badger's logs without disk blocks, in tests whose directory is in memory.
@@ -272,7 +272,7 @@ func (s *Store) openDisk() error {
 	if !s.opts.mayShortenFiles() && !s.opts.Temporary {
 		s.log.Info("chronos: this version of Badger is untested; keeping its files at their full size", "reason", s.opts.untested)
 	}
-	s.opts.onLargeVolume = s.guard.HasLargeFloor()
+	s.opts.hasLargeFloor = s.guard.HasLargeFloor()
 	name, err := s.layout.ReadCurrent()
 	if err != nil {
 		return err

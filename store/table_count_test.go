@@ -6,7 +6,7 @@ import (
 )
 
 func TestMostTables(t *testing.T) {
-	for openFiles, want := range map[uint64]int64{4_096: 2_048, 524_288: 16_384, math.MaxUint64: 16_384} {
+	for openFiles, want := range map[uint64]int64{0: 1, 4_096: 1_024, 524_288: 16_384, math.MaxUint64: 16_384} {
 		if got := mostTables(openFiles); got != want {
 			t.Errorf("%d tables with %d open files, want %d", got, openFiles, want)
 		}
@@ -19,16 +19,24 @@ func TestTablesGrowOnlyWithTheirCount(t *testing.T) {
 	if Narrow {
 		t.Skip("Badger does not compact here")
 	}
-	const stateSize, small = 48 << 20, 512 << 10
-	for mostTables, want := range map[int64]int64{stateSize / small: small, stateSize / small / 2: 2 * small} {
+	const stateSize, small = 44 << 20, 512 << 10
+	const fewFiles = stateSize / small / 2
+	for openFiles, want := range map[uint64]int64{1 << 20: small, fewFiles: 8 * small} {
 		dir := fastDir(t)
-		s := open(t, Options{Dir: dir, Guard: noReserve(t, dir), lean: true, mostTables: mostTables})
-		for n := 0; n*longNote < stateSize; n += 100 {
+		o := Options{Dir: dir, Guard: noReserve(t, dir), lean: true, mostTables: mostTables(openFiles)}
+		s := open(t, o)
+		for n := 0; n*longNote < stateSize; n += 100 { // with ascending keys, earlier tables keep their size
 			jobsWithLongNotes(t, s, n, 100)
 		}
-		o := s.live().db.Opts()
-		if o.BaseTableSize != want || o.TableSizeMultiplier != 1 {
-			t.Errorf("with at most %d tables, each has %d bytes, times %d for each level", mostTables, o.BaseTableSize, o.TableSizeMultiplier)
+		if tables := len(s.live().db.Tables()); uint64(tables) >= openFiles {
+			t.Errorf("%d tables, but only %d files may be open", tables, openFiles)
+		}
+		closeStore(t, s)
+
+		s = open(t, o)
+		jobsWithLongNotes(t, s, 0, 1)
+		if b := s.live().db.Opts(); b.BaseTableSize != want || b.TableSizeMultiplier != 1 {
+			t.Errorf("with %d open files, a table has %d bytes, times %d for each level", openFiles, b.BaseTableSize, b.TableSizeMultiplier)
 		}
 		closeStore(t, s)
 	}

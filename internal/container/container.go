@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// roomy is the memory from which on these peaks fit.
+	// roomy is the memory from which on Badger's usual buffers fit, with that garbage.
 	roomy = 384 << 20
-	// tight is the memory below which not even the peaks of Badger's smallest buffers fit.
+	// tight is the memory below which even its smallest buffers fit only with a limit for the collector.
 	tight = 256 << 20
 )
 
@@ -28,7 +28,7 @@ var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 // IsSmall reports whether this process is in a container in which Badger needs smaller buffers.
 func IsSmall() bool { return memory() < roomy }
 
-// IsTiny reports whether the container is so small that this is not enough.
+// IsTiny reports whether the container is so small that it also needs [LimitHeap], and has no memory for compression.
 func IsTiny() bool { return memory() < tight }
 
 // readMemory returns the lowest limit of this process's control group and of the groups above it.

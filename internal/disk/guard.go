@@ -40,8 +40,8 @@ type GuardOptions struct {
 	Reserve int64
 	// Floor is how many bytes must be free for a write. 0 means 384 MiB on a volume of 8 GiB or
 	// more, else 128 MiB, but at most half of what the directory can have. At full speed Badger was
-	// measured to write up to 72 MiB after its last commit, as much as one compaction takes. On
-	// a large volume, a state may have larger tables, whose compactions take up to 224 MiB.
+	// measured to write up to 72 MiB after its last commit, as much as one compaction takes. A
+	// large volume may have a huge state, or one of an earlier release, whose compactions take up to 224 MiB.
 	Floor int64
 	// Logger receives when the disk becomes full and when it has free space again.
 	Logger *slog.Logger

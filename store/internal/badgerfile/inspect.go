@@ -3,14 +3,11 @@
 package badgerfile
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/chronos-go/chronos/internal/disk"
@@ -63,15 +60,8 @@ func inspectLogs(dir string) error {
 // listedTables returns the paths that Badger's manifest lists, each with its compression. Badger removes other tables, which
 // are left from a compaction that was killed.
 func listedTables(dir string) (map[string]options.CompressionType, error) {
-	f, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, damage.Errorf("Badger's manifest is missing in %q", dir) // Badger would start empty
-	}
+	m, err := readManifest(dir)
 	if err != nil {
-		return nil, err
-	}
-	m, _, err := badger.ReplayManifestFile(f, 0, badger.Options{})
-	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
 	paths := make(map[string]options.CompressionType, len(m.Tables))

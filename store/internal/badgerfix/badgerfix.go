@@ -19,6 +19,8 @@
 //   - The size of a memtable also limits a transaction, so it cannot be small. [Control.Log] lets a small state have a
 //     short file (TestShortLog in store), and [Control.LimitMemtables] bounds a table (TestLimitMemtables).
 //   - Compression can only be chosen at Open, and then needs a cache. [Control.Compress] turns it on later (TestLargeStateIsCompressed in store).
+//   - The size of tables is fixed, or grows with each level. [Control.SetTableSize] lets it grow only in a huge state
+//     (TestTablesGrowOnlyWithTheirCount in store).
 //   - Reads and compactions silently skip a block that cannot be decompressed. [SourcesOf] reveals that to a read
 //     (TestReadsNoticeADamagedBlock in store), and [Control.HoldTables] lets the store check what a compaction has read
 //     (TestCompactionOfADamagedTable in store).

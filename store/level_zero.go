@@ -1,0 +1,29 @@
+package store
+
+import (
+	"math"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/badgerfile"
+)
+
+// crowdedLevelZero is the number of tables from which on Badger may merge within level 0. That takes a buffer of 256 MiB,
+// and Go's collector then allows as much garbage again.
+const crowdedLevelZero = 4
+
+// emptyCrowdedLevelZero moves the tables of level 0 to the next level, if Badger's compactors would find too many there.
+// Earlier releases leave that many, and so does a Badger without compactors.
+func emptyCrowdedLevelZero(b badger.Options) error {
+	if b.InMemory || b.NumCompactors == 0 || badgerfile.LevelZeroTables(b.Dir) < crowdedLevelZero {
+		return nil
+	}
+	b.NumCompactors = 0
+	b.NumLevelZeroTablesStall = math.MaxInt
+	b.CompactL0OnClose = true
+	db, err := badger.Open(b)
+	if err != nil {
+		return err
+	}
+	return db.Close()
+}
