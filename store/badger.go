@@ -144,13 +144,11 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *ba
 	if !o.InMemory {
 		prepareDiscard(dir, o)
 	}
-	if err = emptyCrowdedLevelZero(badgerOptions(dir, o, log)); err == nil {
-		db, err = badger.Open(badgerOptions(dir, o, log))
-	}
+	db, err = openUncrowded(badgerOptions(dir, o, log))
 	if err == nil && db.Opts().MemTableSize == memTableSize && !o.NoCompaction {
 		// Close turns the log into a table. Otherwise a process that has run out of memory would need more than before.
 		if err = db.Close(); err == nil {
-			db, err = badger.Open(badgerOptions(dir, o, log))
+			db, err = openUncrowded(badgerOptions(dir, o, log))
 		}
 	}
 	if err != nil {

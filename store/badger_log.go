@@ -43,6 +43,7 @@ func (l *badgerLog) Debugf(string, ...any) {
 }
 
 // withoutYielding runs a commit to db. Each calls Debugf four times, and in a busy program each yield takes long.
+// Only the text would tell these calls from those of a compaction, so no compaction yields meanwhile either.
 func withoutYielding(db *badger.DB, commit func() error) error {
 	log := db.Opts().Logger.(*badgerLog)
 	log.isCommitting.Store(true)

@@ -12,12 +12,19 @@ import (
 // and Go's collector then allows as much garbage again.
 const crowdedLevelZero = 4
 
-// emptyCrowdedLevelZero moves the tables of level 0 to the next level, if Badger's compactors would find too many there.
-// Earlier releases leave that many, and so does a Badger without compactors.
-func emptyCrowdedLevelZero(b badger.Options) error {
-	if b.InMemory || b.NumCompactors == 0 || badgerfile.LevelZeroTables(b.Dir) < crowdedLevelZero {
-		return nil
+// openUncrowded opens Badger. It empties level 0 first if the compactors would find too many tables there. Earlier releases
+// leave that many, and so does a Badger without compactors.
+func openUncrowded(b badger.Options) (*badger.DB, error) {
+	if !b.InMemory && b.NumCompactors > 0 && badgerfile.LevelZeroTables(b.Dir) >= crowdedLevelZero {
+		if err := emptyLevelZero(b); err != nil {
+			return nil, err
+		}
 	}
+	return badger.Open(b)
+}
+
+// emptyLevelZero moves the tables of level 0 to the next level.
+func emptyLevelZero(b badger.Options) error {
 	b.NumCompactors = 0
 	b.NumLevelZeroTablesStall = math.MaxInt
 	b.CompactL0OnClose = true
