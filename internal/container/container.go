@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// roomy is the memory from which on Badger's usual buffers fit, with that garbage.
-	roomy = 384 << 20
+	// roomy is the memory from which on the usual buffers fit, with that garbage. A purge has two Badgers at once.
+	roomy = 512 << 20
 	// tight is the memory below which even its smallest buffers fit only with a limit for the collector.
 	tight = 256 << 20
 )

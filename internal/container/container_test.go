@@ -122,7 +122,7 @@ func TestSizes(t *testing.T) {
 	for _, c := range []struct {
 		mib         int64
 		small, tiny bool
-	}{{255, true, true}, {256, true, false}, {383, true, false}, {384, false, false}} {
+	}{{255, true, true}, {256, true, false}, {511, true, false}, {512, false, false}} {
 		memory = func() int64 { return c.mib << 20 }
 		if IsSmall() != c.small || IsTiny() != c.tiny {
 			t.Errorf("%d MiB: small %v, tiny %v", c.mib, IsSmall(), IsTiny())
