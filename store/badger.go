@@ -85,10 +85,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.NumMemtables = 1
 	// Each of the two compactors fills up to 13 tables at once, in buffers of several times their size. So the tables
 	// are small, and equally so on all levels, or a longer history would need more memory. See also table_count.go.
-	b.BaseTableSize = 1 << 20
-	if o.lean {
-		b.BaseTableSize = 512 << 10
-	}
+	b.BaseTableSize = 1 << 20 // smaller ones make the deadlock more likely that badgerLog.Debugf describes
 	b.TableSizeMultiplier = 1
 	b.NumLevelZeroTables = 2
 	b.NumLevelZeroTablesStall = crowdedLevelZero - 1

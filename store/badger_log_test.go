@@ -38,6 +38,8 @@ func TestCompactionYieldsAfterEachTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	yields := countYields(db)
+	var looks atomic.Int64 // at the heap
+	db.Opts().Logger.(*badgerLog).collect = func() { looks.Add(1) }
 	for n := range 4 {
 		err := withoutYielding(db, func() error { return putKiBs(db, n*1_000, 1_000) })
 		if err != nil {
@@ -45,8 +47,8 @@ func TestCompactionYieldsAfterEachTable(t *testing.T) {
 		}
 	}
 	closeResting(t, db)
-	if tables := len(lengthsOf(o.Dir, ".sst")); tables < 50 || yields.Load() < int64(tables) {
-		t.Errorf("%d yields for %d tables", yields.Load(), tables)
+	if tables := len(lengthsOf(o.Dir, ".sst")); tables < 50 || min(yields.Load(), looks.Load()) < int64(tables) {
+		t.Errorf("%d yields and %d looks at the heap for %d tables", yields.Load(), looks.Load(), tables)
 	}
 }
 
@@ -58,6 +60,22 @@ func putKiBs(db *badger.DB, from, n int) error {
 		}
 		return err
 	})
+}
+
+func TestCompactionYieldsDuringACommit(t *testing.T) {
+	db := openResting(t, Options{InMemory: true, NoCompaction: true})
+	defer closeResting(t, db)
+	yields := countYields(db)
+	const tables = 12
+	_ = withoutYielding(db, func() error {
+		for range tables {
+			db.Opts().Logger.Debugf("filled a table")
+		}
+		return nil
+	})
+	if got := yields.Load(); got != tables-callsOfACommit {
+		t.Errorf("%d yields for %d tables", got, tables)
+	}
 }
 
 // Badger logs a commit's last line after it has woken the caller, so now and then one yields.

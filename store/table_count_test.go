@@ -19,9 +19,9 @@ func TestTablesGrowOnlyWithTheirCount(t *testing.T) {
 	if Narrow {
 		t.Skip("Badger does not compact here")
 	}
-	const stateSize, small = 44 << 20, 512 << 10
-	const fewFiles = stateSize / small / 2
-	for openFiles, want := range map[uint64]int64{1 << 20: small, fewFiles: 8 * small} {
+	const stateSize, small = 44 << 20, 1 << 20
+	const fewFiles = stateSize / small
+	for openFiles, want := range map[uint64]int64{1 << 20: small, fewFiles: 4 * small} {
 		dir := fastDir(t)
 		o := Options{Dir: dir, Guard: noReserve(t, dir), lean: true, mostTables: mostTables(openFiles)}
 		s := open(t, o)

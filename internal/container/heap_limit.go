@@ -41,10 +41,15 @@ func readMetric(name string) int64 {
 
 func currentLimit() int64 { return readMetric("/gc/gomemlimit:bytes") }
 
+// isCollectorTuned reports whether the collector has a limit, or other settings than Go's own.
+func isCollectorTuned() bool {
+	const defaultGOGC = 100
+	return os.Getenv("GOMEMLIMIT")+os.Getenv("GOGC") != "" || readMetric("/gc/gogc:percent") != defaultGOGC || currentLimit() != unlimited
+}
+
 // newHeapLimit sets the limit for a container, or returns nil.
 func newHeapLimit(memory int64) *heapLimit {
-	const defaultGOGC = 100
-	if memory >= tight || os.Getenv("GOMEMLIMIT")+os.Getenv("GOGC") != "" || readMetric("/gc/gogc:percent") != defaultGOGC || currentLimit() != unlimited {
+	if memory >= tight || isCollectorTuned() {
 		return nil
 	}
 	usual := max(memory/3*2, leastLimit) // the rest is for the program's code, for mapped files and for the kernel
