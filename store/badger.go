@@ -46,6 +46,10 @@ const (
 	leanMemtable = 6 << 20 // the size at which it counts as full
 )
 
+// leanTable is the size of a table that fits into the first buffer of its builder, which has 2 MiB. One of 1 MiB takes
+// 6 MiB. Smaller tables make the deadlock more likely that badgerLog.Debugf describes.
+const leanTable = 704 << 10
+
 // memtableQuarters returns the size of a new memtable, in quarters of memTableSize.
 func (o Options) memtableQuarters() int {
 	if o.lean {
@@ -85,7 +89,10 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.NumMemtables = 1
 	// Each of the two compactors fills up to 13 tables at once, in buffers of several times their size. So the tables
 	// are small, and equally so on all levels, or a longer history would need more memory. See also table_count.go.
-	b.BaseTableSize = 1 << 20 // smaller ones make the deadlock more likely that badgerLog.Debugf describes
+	b.BaseTableSize = 1 << 20
+	if o.lean {
+		b.BaseTableSize = leanTable
+	}
 	b.TableSizeMultiplier = 1
 	b.NumLevelZeroTables = 2
 	b.NumLevelZeroTablesStall = crowdedLevelZero - 1

@@ -19,7 +19,7 @@ func TestTablesGrowOnlyWithTheirCount(t *testing.T) {
 	if Narrow {
 		t.Skip("Badger does not compact here")
 	}
-	const stateSize, small = 44 << 20, 1 << 20
+	const stateSize, small = 44 * leanTable, leanTable
 	const fewFiles = stateSize / small
 	for openFiles, want := range map[uint64]int64{1 << 20: small, fewFiles: 4 * small} {
 		dir := fastDir(t)
