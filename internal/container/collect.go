@@ -1,26 +1,27 @@
 package container
 
 import (
-	"runtime"
+	"runtime/debug"
 	"sync"
 )
 
 // collecting lets callers that come together share one collection.
 var collecting sync.Mutex
 
-// CollectIfFull runs Go's collector if the heap is about to outgrow a small container. Call it between large buffers. It
-// changes no setting of the collector, and does nothing if that has any.
+// CollectIfFull returns garbage to the system if it is about to fill a small container. Call it between large buffers. It
+// changes no setting of Go's collector, and does nothing if that has any.
 func CollectIfFull() {
 	if !IsSmall() {
 		return
 	}
 	collecting.Lock()
 	defer collecting.Unlock()
-	if isFull(memory(), readMetric("/memory/classes/heap/objects:bytes"), readMetric("/gc/heap/live:bytes")) && !isCollectorTuned() {
-		runtime.GC()
+	if readUsage().fills(memory()) && !isCollectorTuned() {
+		debug.FreeOSMemory() // a collection alone would keep the pages, for which the next buffer may be too large
 	}
 }
 
-// isFull reports whether a heap takes over five eighths of the memory, and has grown enough to be worth a collection. Go
-// waits until the live heap has doubled, so a program that lives in less than five sixteenths never gets there.
-func isFull(memory, heap, live int64) bool { return heap > memory/8*5 && heap > live+live/4 }
+// fills reports whether Go holds over three quarters of the memory, and enough of that is garbage to be worth a collection.
+func (u usage) fills(memory int64) bool {
+	return u.held > memory/4*3 && u.held-u.overhead > u.live+u.live/4
+}

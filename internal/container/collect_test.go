@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-func TestIsFull(t *testing.T) {
+func TestFills(t *testing.T) {
 	for _, c := range []struct {
-		heap, live int64
+		held, live int64
 		want       bool
-	}{{160, 80, false}, {161, 90, true}, {200, 160, false}, {201, 160, true}} {
-		if got := isFull(256<<20, c.heap<<20, c.live<<20); got != c.want {
-			t.Errorf("a heap of %d MiB, with %d alive: %v", c.heap, c.live, got)
+	}{{192, 80, false}, {193, 80, true}, {210, 160, false}, {211, 160, true}} {
+		if got := (usage{held: c.held << 20, live: c.live << 20, overhead: 10 << 20}).fills(256 << 20); got != c.want {
+			t.Errorf("%d MiB, with %d alive: %v", c.held, c.live, got)
 		}
 	}
 }
@@ -26,19 +26,19 @@ func TestCollectIfFull(t *testing.T) {
 		tune func()
 		want int64
 	}{
-		"full":        {256, 140, func() {}, 1},
-		"not full":    {384, 140, func() {}, 0},
-		"roomy":       {512, 280, func() {}, 0},
-		"own limit":   {256, 140, func() { debug.SetMemoryLimit(1 << 30) }, 0},
-		"own percent": {256, 140, func() { debug.SetGCPercent(200) }, 0},
+		"full":        {256, 150, func() {}, 1},
+		"not full":    {384, 150, func() {}, 0},
+		"roomy":       {512, 300, func() {}, 0},
+		"own limit":   {256, 150, func() { debug.SetMemoryLimit(1 << 30) }, 0},
+		"own percent": {256, 150, func() { debug.SetGCPercent(200) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withDefaultCollector(t)
 			memory = func() int64 { return c.mib << 20 }
 			c.tune()
 			live := make([]byte, c.live<<20)
-			runtime.GC()
-			garbage = make([]byte, len(live)/3)
+			debug.FreeOSMemory()
+			garbage = make([]byte, len(live)/2)
 			garbage = nil
 			forced := readMetric("/gc/cycles/forced:gc-cycles")
 			CollectIfFull()

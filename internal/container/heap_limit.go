@@ -66,8 +66,9 @@ func (l *heapLimit) followCollections() {
 	}, l)
 }
 
-// usage is the memory that Go counts against its limit, and that a collection does not free.
+// usage is the memory that Go counts against its limit.
 type usage struct {
+	held     int64 // all of it; a collection frees neither of the next two parts
 	live     int64 // objects on the heap
 	overhead int64 // stacks, the gaps between objects, and the runtime's own memory
 }
@@ -84,7 +85,8 @@ func readUsage() usage {
 	for _, s := range samples[1:] {
 		overhead -= s.Value.Uint64()
 	}
-	return usage{live: readMetric("/gc/heap/live:bytes"), overhead: int64(overhead)}
+	held := samples[0].Value.Uint64() - samples[1].Value.Uint64()
+	return usage{held: int64(held), live: readMetric("/gc/heap/live:bytes"), overhead: int64(overhead)}
 }
 
 // neededLimit returns a limit with room for garbage of half the live heap.
