@@ -188,7 +188,7 @@ func (c *call) refuseFailed(in *incoming) error {
 	switch {
 	case errors.As(in.err, &large):
 		return c.bodyTooLarge(large.Limit)
-	case in.err != io.EOF:
+	case in.err != io.EOF: //nolint:errorlint // only a plain EOF ends a body; a broken connection may wrap one
 		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
 	}
 	return nil
