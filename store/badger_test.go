@@ -168,3 +168,17 @@ func TestFitsOneTransaction(t *testing.T) {
 		closeResting(t, db)
 	}
 }
+
+// The memory of a compaction is a multiple of the size of its tables.
+func TestOnlyAStateInMemoryHasLargeCompactions(t *testing.T) {
+	if Narrow {
+		t.Skip("avoidOverflow chooses the sizes here")
+	}
+	log := slog.New(slog.DiscardHandler)
+	if b := badgerOptions(t.TempDir(), Options{}, log); b.BaseTableSize > 1<<20 || b.TableSizeMultiplier != 1 || b.NumLevelZeroTablesStall >= crowdedLevelZero {
+		t.Errorf("on disk: tables of %d bytes, times %d for each level; %d in level 0", b.BaseTableSize, b.TableSizeMultiplier, b.NumLevelZeroTablesStall)
+	}
+	if b := badgerOptions("", Options{InMemory: true}, log); b.NumLevelZeroTables < crowdedLevelZero {
+		t.Errorf("in memory, a compaction begins at %d tables", b.NumLevelZeroTables)
+	}
+}

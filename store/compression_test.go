@@ -315,3 +315,11 @@ func TestHeldTableStaysInADirectoryThatWasPutBack(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyALastingStateIsCompressed(t *testing.T) {
+	for _, o := range []Options{{InMemory: true}, {Temporary: true}} {
+		if o.compresses(codec.CompressedFormat, largeRecords) {
+			t.Errorf("InMemory %v, Temporary %v: it is compressed", o.InMemory, o.Temporary)
+		}
+	}
+}
