@@ -30,7 +30,7 @@ func countYields(db *badger.DB) *atomic.Int64 {
 
 func TestCompactionYieldsAfterEachTable(t *testing.T) {
 	if Narrow {
-		t.Skip("Badger does not compact here")
+		t.Skip("on 32 bits, Badger does not compact")
 	}
 	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}.withDefaults()
 	db, err := badger.Open(badgerOptions(o.Dir, o, o.Logger).WithCompactL0OnClose(true))

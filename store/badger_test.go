@@ -172,7 +172,7 @@ func TestFitsOneTransaction(t *testing.T) {
 // The memory of a compaction is a multiple of the size of its tables.
 func TestOnlyAStateInMemoryHasLargeCompactions(t *testing.T) {
 	if Narrow {
-		t.Skip("avoidOverflow chooses the sizes here")
+		t.Skip("on 32 bits, avoidOverflow chooses the sizes")
 	}
 	log := slog.New(slog.DiscardHandler)
 	if b := badgerOptions(t.TempDir(), Options{}, log); b.BaseTableSize > 1<<20 || b.TableSizeMultiplier != 1 || b.NumLevelZeroTablesStall >= crowdedLevelZero {

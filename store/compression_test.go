@@ -31,7 +31,7 @@ const manyJobs = 1_000
 func compressing(t *testing.T) Options {
 	t.Helper()
 	if Narrow || container.IsSmall() {
-		t.Skip("no table is compressed here")
+		t.Skip("on 32 bits or in a small container, no table is compressed")
 	}
 	dir := fastDir(t)
 	return Options{Dir: dir, Guard: noReserve(t, dir), largeRecords: manyJobs}

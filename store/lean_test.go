@@ -27,7 +27,7 @@ func jobsWithLongNotes(t *testing.T, s *Store, from, n int) {
 func TestLeanStoreHasSmallMemtables(t *testing.T) {
 	t.Parallel()
 	if Narrow || container.IsSmall() {
-		t.Skip("all memtables are small here")
+		t.Skip("on 32 bits or in a small container, all memtables are small")
 	}
 	for _, lean := range []bool{false, true} {
 		replaced := false

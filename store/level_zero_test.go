@@ -9,7 +9,7 @@ import (
 func TestOpenEmptiesACrowdedLevelZero(t *testing.T) {
 	t.Parallel()
 	if Narrow {
-		t.Skip("Badger does not compact here")
+		t.Skip("on 32 bits, Badger does not compact")
 	}
 	o := Options{Dir: fastDir(t), NoCompaction: true, NoSync: true}
 	var records string

@@ -17,7 +17,7 @@ func TestMostTables(t *testing.T) {
 func TestTablesGrowOnlyWithTheirCount(t *testing.T) {
 	t.Parallel()
 	if Narrow {
-		t.Skip("Badger does not compact here")
+		t.Skip("on 32 bits, Badger does not compact")
 	}
 	const stateSize, small = 44 * leanTable, leanTable
 	const fewFiles = stateSize / small
