@@ -40,7 +40,7 @@ func (l *badgerLog) Infof(f string, a ...any) {
 // filled. Otherwise they outrun the goroutines that write these tables, and hold many buffers at once. In a small container,
 // they also wait here for Go's collector if their garbage is about to fill it.
 //
-// The yield also makes a deadlock rarer: if they fill a dozen tables while the goroutine that starts them is preempted, it
+// The yield also makes a deadlock rarer. If workers fill a dozen tables while the goroutine that starts them waits, it
 // finds no place for the next worker, and the compaction never ends (Badger's pull request 1795).
 func (l *badgerLog) Debugf(string, ...any) {
 	l.collect()

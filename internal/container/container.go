@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// roomy is the memory from which on the usual buffers fit, with that garbage. A purge has two Badgers at once.
+	// roomy is the memory from which on Badger's usual buffers and their garbage fit, even while a purge runs two Badgers.
 	roomy = 512 << 20
-	// tight is the memory below which even its smallest buffers fit only with a limit for the collector.
-	tight = 256 << 20
+	// tiny is the memory below which even Badger's smallest buffers fit only with a limit for the collector.
+	tiny = 256 << 20
 )
 
 const unlimited = math.MaxInt64
@@ -29,7 +29,7 @@ var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 func IsSmall() bool { return memory() < roomy }
 
 // IsTiny reports whether the container is so small that it also needs [LimitHeap], and has no memory for compression.
-func IsTiny() bool { return memory() < tight }
+func IsTiny() bool { return memory() < tiny }
 
 // readMemory returns the lowest limit of this process's control group and of the groups above it.
 func readMemory(root fs.FS) int64 {

@@ -49,7 +49,7 @@ func isCollectorTuned() bool {
 
 // newHeapLimit sets the limit for a container, or returns nil.
 func newHeapLimit(memory int64) *heapLimit {
-	if memory >= tight || isCollectorTuned() {
+	if memory >= tiny || isCollectorTuned() {
 		return nil
 	}
 	usual := max(memory/3*2, leastLimit) // the rest is for the program's code, for mapped files and for the kernel
@@ -68,7 +68,7 @@ func (l *heapLimit) followCollections() {
 
 // usage is the memory that Go counts against its limit.
 type usage struct {
-	held     int64 // all of it; a collection frees neither of the next two parts
+	held     int64 // the two parts below, garbage, and free pages that Go has not returned
 	live     int64 // objects on the heap
 	overhead int64 // stacks, the gaps between objects, and the runtime's own memory
 }
