@@ -97,28 +97,28 @@ linters:
               desc: users may upgrade the root alone, so each internal name that another module uses is frozen; go through internal/bridge
         leaves:
           list-mode: lax
-          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/allowance/**", "**/internal/grid/**", "**/internal/lag/**", "!$test"]
+          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/base/payloadmem/**", "**/internal/base/aligned/**", "**/internal/base/cpulag/**", "!$test"]
           allow:
-            - github.com/chronos-go/chronos/internal/allowance
-            - github.com/chronos-go/chronos/internal/fakeclock
-            - github.com/chronos-go/chronos/internal/heap
-            - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/internal/base/payloadmem
+            - github.com/chronos-go/chronos/internal/base/fakeclock
+            - github.com/chronos-go/chronos/internal/base/heap
+            - github.com/chronos-go/chronos/internal/base/logonce
             - github.com/chronos-go/chronos/internal/schedule/civil
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/allowance, internal/fakeclock, internal/heap, internal/lasting and internal/schedule/civil
+              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/base/payloadmem, internal/base/fakeclock, internal/base/heap, internal/base/logonce and internal/schedule/civil
         store:
           list-mode: lax
           files: ["**/store/**", "!$test"]
           allow:
-            - github.com/chronos-go/chronos/internal/container
+            - github.com/chronos-go/chronos/internal/base/container
             - github.com/chronos-go/chronos/internal/disk
-            - github.com/chronos-go/chronos/internal/grid
-            - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/internal/base/aligned
+            - github.com/chronos-go/chronos/internal/base/logonce
             - github.com/chronos-go/chronos/store/internal
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, store imports only internal/container, internal/disk, internal/grid and internal/lasting
+              desc: of the module, store imports only internal/base/container, internal/disk, internal/base/aligned and internal/base/logonce
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]
@@ -188,8 +188,8 @@ linters:
             - time
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/internal/disk
-            - github.com/chronos-go/chronos/internal/lasting
-            - github.com/chronos-go/chronos/internal/lives
+            - github.com/chronos-go/chronos/internal/base/logonce
+            - github.com/chronos-go/chronos/internal/disk/duties
             - github.com/chronos-go/chronos/raftfsm/internal/command
             - github.com/chronos-go/chronos/raftfsm/internal/history
             - github.com/chronos-go/chronos/raftfsm/internal/rewrite
@@ -213,8 +213,8 @@ linters:
             - $gostd
             - github.com/hashicorp/go-hclog
             - github.com/hashicorp/raft$
-            - github.com/chronos-go/chronos/internal/grid
-            - github.com/chronos-go/chronos/internal/lag
+            - github.com/chronos-go/chronos/internal/base/aligned
+            - github.com/chronos-go/chronos/internal/base/cpulag
             - github.com/chronos-go/chronos/raftfsm/internal/storage
             - github.com/chronos-go/chronos/raftfsm/mesh
             - github.com/chronos-go/chronos/store$
@@ -222,12 +222,12 @@ linters:
           list-mode: lax
           files: ["**/raftfsm/**", "!$test"]
           allow:
-            - github.com/chronos-go/chronos/internal/grid
-            - github.com/chronos-go/chronos/internal/lag
+            - github.com/chronos-go/chronos/internal/base/aligned
+            - github.com/chronos-go/chronos/internal/base/cpulag
             - github.com/chronos-go/chronos/internal/disk
-            - github.com/chronos-go/chronos/internal/fakeclock
-            - github.com/chronos-go/chronos/internal/lasting
-            - github.com/chronos-go/chronos/internal/lives
+            - github.com/chronos-go/chronos/internal/base/fakeclock
+            - github.com/chronos-go/chronos/internal/base/logonce
+            - github.com/chronos-go/chronos/internal/disk/duties
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
@@ -237,13 +237,13 @@ linters:
               desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
         below-root:
           list-mode: lax
-          files: ["**/internal/findings/**", "**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
+          files: ["**/internal/findings/**", "**/internal/base/heap/**", "**/internal/ledger/kinds/**", "**/internal/ledger/**", "**/internal/planner/simulate/**", "**/internal/backups/restore/**", "**/internal/commit/roster/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them
         autobackup:
           list-mode: strict # it knows no definitions, events or rollouts, and asks the scheduler through autobackup.Node
-          files: ["**/internal/autobackup/**", "!$test"]
+          files: ["**/internal/backups/autobackup/**", "!$test"]
           allow:
             - context
             - errors
@@ -255,13 +255,13 @@ linters:
             - github.com/chronos-go/chronos/backup$
             - github.com/chronos-go/chronos/internal/backups
             - github.com/chronos-go/chronos/internal/errs
-            - github.com/chronos-go/chronos/internal/lives
-            - github.com/chronos-go/chronos/internal/restore
+            - github.com/chronos-go/chronos/internal/disk/duties
+            - github.com/chronos-go/chronos/internal/backups/restore
             - github.com/chronos-go/chronos/raftfsm$
             - github.com/chronos-go/chronos/store$
         steps:
           list-mode: strict # it knows one attempt, and asks the scheduler through steps.Node
-          files: ["**/internal/steps/**", "!$test"]
+          files: ["**/internal/agent/steps/**", "!$test"]
           allow:
             - cmp
             - context
@@ -275,12 +275,12 @@ linters:
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/dispatch$
             - github.com/chronos-go/chronos/internal/errs
-            - github.com/chronos-go/chronos/internal/storederr
-            - github.com/chronos-go/chronos/internal/typedjson
+            - github.com/chronos-go/chronos/internal/agent/storederr
+            - github.com/chronos-go/chronos/internal/agent/typedjson
             - github.com/chronos-go/chronos/store$
         typedjson:
           list-mode: strict # it knows types and JSON, and nothing of the scheduler
-          files: ["**/internal/typedjson/**", "!$test"]
+          files: ["**/internal/agent/typedjson/**", "!$test"]
           allow:
             - bytes
             - encoding
@@ -308,13 +308,13 @@ linters:
               desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
         parts:
           list-mode: lax
-          files: ["**/internal/agent/**", "**/internal/leader/**", "**/internal/overdue/**", "**/internal/logging/**", "!$test"]
+          files: ["**/internal/agent/**", "**/internal/agent/leader/**", "**/internal/findings/overdue/**", "**/internal/findings/logging/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root imports its parts, and gives them the functions that they need
         leader:
           list-mode: lax
-          files: ["**/internal/leader/**", "**/internal/overdue/**", "**/internal/logging/**", "!$test"]
+          files: ["**/internal/agent/leader/**", "**/internal/findings/overdue/**", "**/internal/findings/logging/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos/internal/agent
               desc: internal/agent starts the leader's work, and nothing imports back

@@ -97,8 +97,8 @@ race:
 
 # The packages whose goroutines share memory. The larger suites would take ten minutes, so of them only those tests
 # run here in which most goroutines meet. "make race" runs all.
-RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./raftfsm/internal/link ./internal/agent ./internal/leader ./internal/planner
-RACE_CI       += ./internal/autobackup ./internal/steps ./raftfsm/internal/upkeep ./raftfsm/internal/rewrite
+RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./raftfsm/internal/link ./internal/agent ./internal/agent/leader ./internal/planner
+RACE_CI       += ./internal/backups/autobackup ./internal/agent/steps ./raftfsm/internal/upkeep ./raftfsm/internal/rewrite
 RACE_CI_SKIP  := ^Test(Simulate|Schedule|CatchUp|Count|QueriesAgainstModel)# they compute in one goroutine
 RACE_CI_SKIP  := $(RACE_CI_SKIP)|^Test(Task|Choose|WhatLeaves|Recipe)# they play the manual, over days of virtual time
 RACE_CI_NODES := ./raftfsm ./test/cluster

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
-	"github.com/chronos-go/chronos/internal/autobackup"
+	"github.com/chronos-go/chronos/internal/backups/autobackup"
+	"github.com/chronos-go/chronos/internal/backups/restore"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )

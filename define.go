@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/agent/typedjson"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/commit/roster"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/internal/roster"
-	"github.com/chronos-go/chronos/internal/typedjson"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/groupschedules"
+	"github.com/chronos-go/chronos/internal/commit/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/findings/overdue"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )

@@ -13,11 +13,11 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/commit/neverran"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/makeup"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -446,7 +446,7 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
 		job, _, _ := store.SplitID(id)
-		defer c.node.agent.Memory().Await(allowance.ClaimOf(c.attempt), job)()
+		defer c.node.agent.Memory().Await(payloadmem.ClaimOf(c.attempt), job)()
 	}
 	for {
 		ended := s.hub.waiting.add(id) // before the read, so that no end is missed
@@ -545,8 +545,8 @@ func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec strin
 		return nil, err
 	}
 	if store.NeverRan(x) && !raftfsm.IsRedrivable(x) {
-		repair := makeup.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, Due: store.Always}
-		if err := repair.Add(ctx, job, exec, makeup.StandsForMany(x)); err != nil {
+		repair := neverran.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, Due: store.Always}
+		if err := repair.Add(ctx, job, exec, neverran.StandsForMany(x)); err != nil {
 			return nil, err
 		}
 		err := repair.Finish(ctx)

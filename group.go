@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/kinds"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/ledger/backlog"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/agent/typedjson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/groupschedules"
+	"github.com/chronos-go/chronos/internal/commit/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
-	"github.com/chronos-go/chronos/internal/typedjson"
 	"github.com/chronos-go/chronos/store"
 )
 

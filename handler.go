@@ -14,11 +14,11 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/agent/steps"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/steps"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -243,7 +243,7 @@ func (c *handlerCall) countSaved(saved int) {
 	if c.actsOn != nil {
 		size += len(c.actsOn.Payload)
 	}
-	allowance.ClaimOf(c.attempt).SetSize(size)
+	payloadmem.ClaimOf(c.attempt).SetSize(size)
 }
 
 // revoked reports whether this node has lost the attempt.

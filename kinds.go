@@ -6,8 +6,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/kinds"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/findings/logging"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"

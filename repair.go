@@ -13,8 +13,8 @@ import (
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/commit/neverran"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/makeup"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -112,7 +112,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 
 // makeUpAll runs the due times of some records that never ran, and returns how many.
 func (s *Scheduler) makeUpAll(ctx context.Context, c *commit.Call, q Query, found []selectedExecution) (int, error) {
-	repair := makeup.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, InBulk: true, Due: period(q.From, q.To), Limit: q.Limit}
+	repair := neverran.Repair{Log: s.commits, Call: c, Schedules: &s.schedules, InBulk: true, Due: period(q.From, q.To), Limit: q.Limit}
 	for _, x := range found {
 		if err := repair.Add(ctx, x.job, x.exec, x.isMany); err != nil {
 			return repair.Count, err
@@ -125,7 +125,7 @@ func (s *Scheduler) makeUpAll(ctx context.Context, c *commit.Call, q Query, foun
 // countLateRuns is bridge.Bridge.CountLateRuns.
 func (s *Scheduler) countLateRuns(id string, from, to time.Time) (n int, err error) {
 	err = s.view(func(r *store.Reader) (err error) {
-		n, err = makeup.CountRuns(r, &s.schedules, id, period(from, to))
+		n, err = neverran.CountRuns(r, &s.schedules, id, period(from, to))
 		return err
 	})
 	return n, err
@@ -246,7 +246,7 @@ type selectedExecution struct {
 	attempts    int32 // how many it had when it was selected
 	endedAt     int64 // when it had ended then
 	isUnstarted bool
-	isMany      bool // see makeup.StandsForMany
+	isMany      bool // see neverran.StandsForMany
 	hasEnded    bool // by a cancellation; changeExecutions sets it
 }
 
@@ -288,7 +288,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		}
 		x := row.Record
 		isUnstarted := x.Attempts == 0 || (x.Attempts == 1 && x.Standby > 0)
-		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, endedAt: x.EndedAt, isUnstarted: isUnstarted, isMany: makeup.StandsForMany(x)})
+		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, endedAt: x.EndedAt, isUnstarted: isUnstarted, isMany: neverran.StandsForMany(x)})
 		if len(found) == q.Limit {
 			break
 		}

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/commit/roster"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/internal/roster"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -83,7 +83,7 @@ func (ro *rollout) loop() {
 	defer close(ro.loopEnded)
 	var run *definingRun
 	var compare <-chan time.Time // nil until this node has a roster
-	var failing lasting.Condition
+	var failing logonce.Condition
 	for {
 		ctx := context.Background()
 		var added <-chan struct{}

@@ -3,11 +3,11 @@ package chronos
 import (
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/store"
 )
 
-func (s *Scheduler) notes() *lives.Notebook { return s.node.Notes() }
+func (s *Scheduler) notes() *duties.Notebook { return s.node.Notes() }
 
 // notePreviousLife completes the notes from what the previous process has stored. Call it before this one replaces that.
 func (s *Scheduler) notePreviousLife() {
@@ -18,20 +18,20 @@ func (s *Scheduler) notePreviousLife() {
 		previous, err = r.Session(s.options.Node)
 		return err
 	})
-	s.notes().Edit(func(n *lives.Notes) {
+	s.notes().Edit(func(n *duties.Notes) {
 		if n.NewReading.IsZero() && logTime != 0 { // retention needs an earlier time, to notice a clock that has jumped ahead
 			n.NewReading = time.Unix(0, logTime)
 		}
 	})
 	if b := s.options.Backups; previous == nil && b != nil && b.Restore != nil {
-		s.notes().Edit(func(n *lives.Notes) { n.ShortRuns = 1 }) // without a volume, no process can tell the next
+		s.notes().Edit(func(n *duties.Notes) { n.ShortRuns = 1 }) // without a volume, no process can tell the next
 	}
 }
 
 // noteTimeOfBackup gives retention the time of a restored backup to check the clock against, unless the notes have one.
 func (s *Scheduler) noteTimeOfBackup() {
 	restored := s.restored()
-	s.notes().Edit(func(n *lives.Notes) {
+	s.notes().Edit(func(n *duties.Notes) {
 		if restored != nil && n.OldReading.IsZero() {
 			n.NewReading = restored.Backup
 		}
@@ -48,6 +48,6 @@ func (s *Scheduler) logFindingsAfterShortRuns(shortRuns int) {
 
 // shortRuns returns how many calls of Run in a row have not lasted a minute. That includes the current one, once it plans.
 func (s *Scheduler) shortRuns() (count int) {
-	s.notes().Edit(func(n *lives.Notes) { count = n.ShortRuns })
+	s.notes().Edit(func(n *duties.Notes) { count = n.ShortRuns })
 	return count
 }

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/groupschedules"
+	"github.com/chronos-go/chronos/internal/commit/groupschedules"
+	"github.com/chronos-go/chronos/internal/planner/simulate"
 	"github.com/chronos-go/chronos/internal/schedule"
-	"github.com/chronos-go/chronos/internal/simulate"
 )
 
 // maxSamplesPerJob is how many past executions of each job are used for its expected duration.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/pipenet"
+	"github.com/chronos-go/chronos/internal/base/pipenet"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 

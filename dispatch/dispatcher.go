@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 const (
@@ -116,7 +116,7 @@ type Dispatcher struct {
 	polling       bool   // startWhenDue looks at due again after paceCheck
 	expectedCalls int    // attempts in due that pendingCalls counts
 
-	processorsBusy lasting.Condition
+	processorsBusy logonce.Condition
 }
 
 // New returns a Dispatcher that starts assigned attempts when they are due. Call Close to end

@@ -3,16 +3,16 @@ package dispatch
 import (
 	"errors"
 
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 )
 
 // An attempt with a claim asks for its memory when the pacer has admitted it. If it has to wait, it leaves the queue
 // of due attempts meanwhile, so that it delays no others. Its timeout has not begun.
 
 // claimSlot lets Attempt embed a Slot without an exported field.
-type claimSlot = allowance.Slot
+type claimSlot = payloadmem.Slot
 
-func (a *Attempt) claim() *allowance.Claim { return allowance.ClaimOf(&a.claimSlot) }
+func (a *Attempt) claim() *payloadmem.Claim { return payloadmem.ClaimOf(&a.claimSlot) }
 
 // errNoMemory is the reason for requeuing an attempt whose claim was turned away.
 var errNoMemory = errors.New("the node has no memory for the attempt's payload")
@@ -79,5 +79,5 @@ func (a *Attempt) load() {
 // holdsMuch reports whether an attempt that has ended keeps more than a little data in memory.
 func (a *Attempt) holdsMuch() bool {
 	output, _ := a.output.seal()
-	return len(a.Payload) > allowance.Small || len(output) > allowance.Small || a.HasCheckpoint
+	return len(a.Payload) > payloadmem.Small || len(output) > payloadmem.Small || a.HasCheckpoint
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/fakeclock"
+	"github.com/chronos-go/chronos/internal/base/fakeclock"
 )
 
 // Go shares the processors equally among goroutines, in slices of 10 ms. With 100 handlers that compute on

@@ -3,7 +3,7 @@ package dispatch
 import (
 	"time"
 
-	"github.com/chronos-go/chronos/internal/fakeclock"
+	"github.com/chronos-go/chronos/internal/base/fakeclock"
 )
 
 // preciseTimer waits for the last millisecond before attempts are due. Go's own timers may be up to

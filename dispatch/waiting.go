@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/heap"
+	"github.com/chronos-go/chronos/internal/base/heap"
 )
 
 // startGroup is a start time with the attempts that wait for it, in the order in which they were

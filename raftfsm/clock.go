@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 // A cluster goes by the clock of its leader. Each answer to a lease renewal has the leader's time, so a
@@ -23,7 +23,7 @@ type Clock struct {
 
 	leaders atomic.Pointer[clockReading] // nil while the machine's clock is right
 	skew    atomic.Int64                 // how far the machine's clock was last ahead of the leader's
-	differs lasting.Condition
+	differs logonce.Condition
 
 	reviewing atomic.Bool // see reviewClock
 }

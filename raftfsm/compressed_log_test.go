@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/chronos-go/chronos/internal/container"
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/store"
 )
 

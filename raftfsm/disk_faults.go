@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"time"
 
-	"github.com/chronos-go/chronos/internal/grid"
+	"github.com/chronos-go/chronos/internal/base/aligned"
 )
 
 // If the disk of a leader hangs without an error, Raft stops in the middle of an append, but
@@ -27,7 +27,7 @@ func (n *Node) watchHealth() {
 	stopped := n.fsm.stopCh
 	for {
 		select {
-		case <-grid.Next(diskCheckInterval):
+		case <-aligned.Next(diskCheckInterval):
 		case <-stopped:
 			stopped = nil // once is enough: the channel stays closed
 		case <-n.closing:

@@ -24,7 +24,7 @@
 //	member-since   tells this member from an earlier one with its name
 //	recovery.json  the recovery from a lost majority to which this node has agreed
 //	purged         when erased data last left the files
-//	overdue        which jobs were reported as overdue (internal/overdue)
+//	overdue        which jobs were reported as overdue (internal/findings/overdue)
 //	grown          marks a single process that has become a member
 //	gave-way       marks a single replica whose next start moves its files to quarantine/
 //	diverged       marks a state that differs from the majority's, until it is rebuilt

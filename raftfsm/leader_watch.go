@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 // Raft's timeouts cannot tell a dead peer from a process that gets no processor, and that of a leader is fixed at the
@@ -41,7 +41,7 @@ type leaderWatch struct {
 	seen        electionSigns
 	campaignAt  time.Time
 	termWithOne uint64 // the newest term that had a leader
-	failing     lasting.Condition
+	failing     logonce.Condition
 }
 
 // watchLeader keeps this node's leadership, or replaces a silent leader, until the node closes.
@@ -107,7 +107,7 @@ func (w *leaderWatch) lead(term uint64) time.Duration {
 			"advice", "if no new leader follows, check the other voters and the network")
 		_ = n.peers.ForgetLeader(term) // the next check tries again
 	}
-	return grid.Until(n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout)
+	return aligned.Until(n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout)
 }
 
 // follow gives up a leader that is silent.
@@ -154,7 +154,7 @@ func (w *leaderWatch) patienceLeft(heard func() time.Time) time.Duration {
 func (n *Node) watchLag(ctx context.Context) {
 	const samplesPerLease = 10
 	c := n.cfg.Cluster
-	starved := lasting.Condition{Patience: c.lease()}
+	starved := logonce.Condition{Patience: c.lease()}
 	for {
 		n.pulse.Thawed()
 		n.lag.Sample()
@@ -166,7 +166,7 @@ func (n *Node) watchLag(ctx context.Context) {
 			starved.End(n.log, "chronos: the nodes answer promptly again")
 		}
 		select {
-		case <-grid.Next(c.lease() / samplesPerLease):
+		case <-aligned.Next(c.lease() / samplesPerLease):
 		case <-ctx.Done():
 			return
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -42,7 +42,7 @@ func (n *Node) hasNothingToKeep() bool {
 // orphanWatch decides when a node without a leader gives way. One goroutine uses it.
 type orphanWatch struct {
 	checkedAt time.Time
-	unsaved   lasting.Condition
+	unsaved   logonce.Condition
 }
 
 // check stops a node that has been without a leader for long, if it is an orphan and Config.SaveOrphan has saved its

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
@@ -52,14 +52,14 @@ func (n *Node) mayRejoin() bool {
 // when there has been no leader for a while. If that lasts, it logs that a person must act.
 func (n *Node) watchRemoval() {
 	const checksPerLease, leasesUntilLost = 5, 6
-	var majorityLost lasting.Condition
+	var majorityLost logonce.Condition
 	var orphan orphanWatch
 	lease := n.cfg.Cluster.lease()
 	hadLeader := time.Now()
 	askedAt := time.Now()
 	for {
 		select {
-		case <-grid.Next(lease / checksPerLease):
+		case <-aligned.Next(lease / checksPerLease):
 		case <-n.closing:
 			return
 		}

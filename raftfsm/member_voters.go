@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
@@ -55,7 +55,7 @@ type seatKeeper struct {
 	fitSince      map[string]time.Time
 	departures    map[string]departure
 	lastDeparture time.Time // when a node last began to stop or to close
-	crowdedZone   lasting.Condition
+	crowdedZone   logonce.Condition
 	roll          rollCall // the newest
 }
 
@@ -143,7 +143,7 @@ func (n *Node) keepSeats() {
 			timer.Reset(retry) // no leader has granted it yet
 			retry = min(2*retry, every)
 		} else {
-			timer.Reset(grid.Until(every))
+			timer.Reset(aligned.Until(every))
 		}
 		if n.IsLeader() {
 			identityErr := n.spreadIdentity()

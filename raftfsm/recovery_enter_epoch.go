@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
@@ -86,7 +86,7 @@ func (n *Node) belongsToRecovery(node string, ours, theirs mesh.Epoch) bool {
 // new epoch, and then asks for the vote that the options call for. It stops the node if a recovery has given it up.
 func (n *Node) followRecoveries() {
 	const ticksPerLease = 5
-	var failing lasting.Condition
+	var failing logonce.Condition
 	leaderless := 0 // ticks
 	for {
 		select {
@@ -97,7 +97,7 @@ func (n *Node) followRecoveries() {
 				_ = n.sleep(context.Background(), n.cfg.Cluster.lease()) // each try may copy a snapshot
 			}
 			continue
-		case <-grid.Next(n.cfg.Cluster.lease() / ticksPerLease):
+		case <-aligned.Next(n.cfg.Cluster.lease() / ticksPerLease):
 		case <-n.closing:
 			return
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"github.com/chronos-go/chronos/internal/grid"
+	"github.com/chronos-go/chronos/internal/base/aligned"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -199,7 +199,7 @@ func (s *Store) wakeDiskWatch(err error) error {
 // checkDisk pauses or resumes the background work, and returns when to check again.
 func (s *Store) checkDisk() time.Duration {
 	mustRest := s.guard != nil && (s.Displaced() != nil || s.guard.Check() != nil)
-	next := grid.Until(time.Second)
+	next := aligned.Until(time.Second)
 	for _, g := range s.openGenerations() {
 		mayHaveCompacted := g.mayWrite()
 		if err := s.adjustBackground(g, mustRest); err != nil {

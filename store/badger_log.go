@@ -9,7 +9,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"github.com/chronos-go/chronos/internal/container"
+	"github.com/chronos-go/chronos/internal/base/container"
 )
 
 // badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4/options"
 
-	"github.com/chronos-go/chronos/internal/container"
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 

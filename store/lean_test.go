@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/container"
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 

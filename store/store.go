@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/internal/container"
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 	"github.com/chronos-go/chronos/store/internal/badgerfix"

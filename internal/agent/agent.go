@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/allowance"
-	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/internal/leader"
+	"github.com/chronos-go/chronos/internal/agent/leader"
+	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -90,7 +90,7 @@ type Agent struct {
 	unseen     *unseenFailures
 	lease      *lease // nil without a cluster
 
-	memory        *allowance.Pool
+	memory        *payloadmem.Pool
 	shortJobs     atomic.Pointer[[]string]
 	limitsInDoubt bool // a command with limits may still be committed; only limitJobs uses it
 
@@ -115,7 +115,7 @@ type Agent struct {
 	cancelAnnounceStop func()          // stops the retries of announceStop, and waits for them
 	stopAnnounced      <-chan struct{} // closed when the stop is committed; nil unless the node stops
 
-	unreadSessions lasting.Condition
+	unreadSessions logonce.Condition
 }
 
 // New returns an Agent with its dispatcher.
@@ -123,7 +123,7 @@ func New(cfg Config) *Agent {
 	if cfg.ClockAhead == nil {
 		cfg.ClockAhead = func() time.Duration { return 0 }
 	}
-	a := &Agent{cfg: cfg, log: cfg.Logger, memory: allowance.NewPool(cfg.PayloadMemory)}
+	a := &Agent{cfg: cfg, log: cfg.Logger, memory: payloadmem.NewPool(cfg.PayloadMemory)}
 	a.sessionLock = make(chan struct{}, 1) // a channel, so that a context can end the wait for it
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())

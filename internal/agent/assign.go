@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -112,7 +112,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		out.Webhook = webhooks[def.Webhook]
 	}
 	if store.IsForDueTime(x) && x.Group == "" {
-		a.noteEnd(out, until.OfJob(def), as.Record.Version)
+		a.noteEnd(out, scheduleend.OfJob(def), as.Record.Version)
 	}
 	a.arrangePayload(out, as)
 	return out

@@ -2,7 +2,7 @@ package agent
 
 import (
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -12,7 +12,7 @@ import (
 
 // noteEnd keeps an attempt from starting if a version of its schedule has ended before its due time, and nobody has
 // redriven the execution since.
-func (a *Agent) noteEnd(at *dispatch.Attempt, end until.End, version uint64) {
+func (a *Agent) noteEnd(at *dispatch.Attempt, end scheduleend.End, version uint64) {
 	if !end.Excludes(at.Due.UnixNano()) {
 		return
 	}
@@ -31,6 +31,6 @@ func (a *Agent) cancelBeyondEnd(at *dispatch.Attempt) {
 	a.results.noteJob(job, at.Tag)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: &raftfsm.Finish{
 		Job: job, Execution: exec, Token: at.Token, Status: store.Status_STATUS_CANCELED, Ended: a.cfg.Now().UnixNano(),
-		Error: until.Mark,
+		Error: scheduleend.Mark,
 	}}})
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/allowance"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -36,7 +36,7 @@ type jobLimit struct {
 }
 
 // adjust follows what the jobs use. It ignores small changes, because each costs a command.
-func (limits jobLimits) adjust(usages map[string]allowance.Usage, now time.Time) {
+func (limits jobLimits) adjust(usages map[string]payloadmem.Usage, now time.Time) {
 	for job, u := range usages {
 		limit, isLimited := limits[job]
 		if !isLimited && (u.Waiting == 0 || u.Fit == 0 || len(limits) >= limitsMax) {
@@ -62,7 +62,7 @@ func (limits jobLimits) records() (out []*store.JobLimit) {
 }
 
 // shortJobs names some of the jobs that are limited, or have attempts that wait for memory.
-func (limits jobLimits) shortJobs(usages map[string]allowance.Usage) []string {
+func (limits jobLimits) shortJobs(usages map[string]payloadmem.Usage) []string {
 	jobs := slices.Collect(maps.Keys(limits))
 	for job, u := range usages {
 		if _, isLimited := limits[job]; !isLimited && u.Waiting > 0 && u.Loading == 0 && len(jobs) < limitsMax {
@@ -76,7 +76,7 @@ func (limits jobLimits) shortJobs(usages map[string]allowance.Usage) []string {
 // limitJobs keeps the limits in this node's session up to date, until the scheduler closes. It sleeps while memory
 // suffices.
 func (a *Agent) limitJobs() {
-	shortage := lasting.Condition{Patience: shortLong}
+	shortage := logonce.Condition{Patience: shortLong}
 	limits := jobLimits{}
 	var nextLook <-chan time.Time
 	for {
@@ -100,7 +100,7 @@ func (a *Agent) limitJobs() {
 
 // adjustLimits commits the limits that are needed now, and gives back the attempts beyond them. It reports whether
 // nothing is left to do until memory is short again.
-func (a *Agent) adjustLimits(limits jobLimits, shortage *lasting.Condition) (settled bool) {
+func (a *Agent) adjustLimits(limits jobLimits, shortage *logonce.Condition) (settled bool) {
 	usages := a.memory.Usages()
 	limits.adjust(usages, time.Now())
 	jobs := limits.shortJobs(usages)
@@ -149,4 +149,4 @@ func (a *Agent) ShortJobs() []string {
 }
 
 // Memory is what the payloads of running attempts may use.
-func (a *Agent) Memory() *allowance.Pool { return a.memory }
+func (a *Agent) Memory() *payloadmem.Pool { return a.memory }

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lag"
-	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/internal/leader"
+	"github.com/chronos-go/chronos/internal/agent/leader"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/cpulag"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -30,14 +30,14 @@ type lease struct {
 	fenced            atomic.Bool               // the lease is lost, and the node has not joined again
 	cancelingAttempts atomic.Bool               // fence is at work, so attempts may still run
 	mustFence         atomic.Bool               // the node has to be fenced
-	pulse             lag.Pulse
+	pulse             cpulag.Pulse
 	thawed            atomic.Pointer[time.Time] // see firstThaw
 	committing        atomic.Bool               // see commitIf
 	wake              chan struct{}
 	opened            chan struct{}             // a node has opened a session
 	labelsDue         chan struct{}             // this node's labels must be announced
 	fencedAt          atomic.Pointer[time.Time] // when it was fenced
-	rejoinFailures    lasting.Condition         // it cannot join again
+	rejoinFailures    logonce.Condition         // it cannot join again
 }
 
 const (
@@ -103,7 +103,7 @@ func (a *Agent) LastContact() time.Time { return *a.lease.lastRenewal.Load() }
 func (a *Agent) Alive() bool {
 	l := a.lease
 	last := a.LastContact()
-	isRenewed := time.Since(last) < l.holderLimit() && !lag.SleptSince(last)
+	isRenewed := time.Since(last) < l.holderLimit() && !cpulag.SleptSince(last)
 	return !l.fenced.Load() && (isRenewed || a.node.LeadsAlone())
 }
 
@@ -234,7 +234,7 @@ func (l *lease) watchExpiry() {
 // untilNextCheck returns when watchExpiry looks again.
 func (l *lease) untilNextCheck() time.Duration {
 	if time.Since(l.a.LastContact()) < l.length()/2 {
-		return grid.Until(l.length() / 5) // ends before holderLimit
+		return aligned.Until(l.length() / 5) // ends before holderLimit
 	}
 	return l.renewalInterval() / 4
 }
@@ -255,7 +255,7 @@ func (l *lease) renew() {
 			sooner = time.After(l.renewalInterval() / 10)
 		}
 		select {
-		case <-grid.Next(l.renewalInterval()):
+		case <-aligned.Next(l.renewalInterval()):
 		case <-sooner:
 		case <-l.a.ctx.Done():
 			return

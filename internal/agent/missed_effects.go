@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -53,7 +53,7 @@ func (a *Agent) readAssignments(state *store.Store) (assigned []raftfsm.Assignme
 				return true, err
 			}
 			found.Payload = nil // it is loaded when the attempt starts
-			if size := len(found.Record.Definition.GetPayload()); size > allowance.Small {
+			if size := len(found.Record.Definition.GetPayload()); size > payloadmem.Small {
 				found.Record.Definition.Payload = zeros[:min(size, dataMax)]
 			}
 			assigned = append(assigned, *found)

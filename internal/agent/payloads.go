@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/allowance"
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -51,7 +51,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 		size = dataMax
 		source.sharedKey = store.PayloadKeyOf(as.Exec, as.Execution)
 		source.jobVersion = as.Record.Version
-	case size > allowance.Small: // def.Payload may be zeros; see readAssignments
+	case size > payloadmem.Small: // def.Payload may be zeros; see readAssignments
 		source.jobVersion = as.Record.Version
 	default:
 		at.Payload = def.Payload
@@ -63,15 +63,15 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 		source.loadsMore = true
 		size += ItemPayloadMax
 	}
-	if size <= allowance.Small {
+	if size <= payloadmem.Small {
 		return
 	}
-	kind := allowance.Kind{Handler: def.Handler}
+	kind := payloadmem.Kind{Handler: def.Handler}
 	if def.Webhook != nil {
-		kind = allowance.Kind{Host: as.Record.Kind}
+		kind = payloadmem.Kind{Host: as.Record.Kind}
 	}
-	rate := allowance.Rate{Key: def.ConcurrencyKey, Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
-	allowance.Attach(at, &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load, IsOwn: source.isOwn})
+	rate := payloadmem.Rate{Key: def.ConcurrencyKey, Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
+	payloadmem.Attach(at, &payloadmem.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load, IsOwn: source.isOwn})
 	if hasParentsAsBody {
 		at.LoadPayload = source.loadParents
 	}
@@ -86,14 +86,14 @@ func (s payloadSource) load() (payload []byte, err error) {
 			if err != nil {
 				return err
 			}
-			s.agent.noteEnd(s.attempt, until.OfGroup(g), g.GetVersion())
+			s.agent.noteEnd(s.attempt, scheduleend.OfGroup(g), g.GetVersion())
 		}
 		payload, err = s.read(r)
 		return err
 	})
 	switch {
 	case err == nil && !s.loadsMore:
-		allowance.ClaimOf(s.attempt).SetSize(len(payload))
+		payloadmem.ClaimOf(s.attempt).SetSize(len(payload))
 	case err != nil && !errors.Is(err, errOutdated) && !errors.Is(err, store.ErrClosed):
 		s.agent.node.StopUnreadable(err)
 	}
@@ -184,6 +184,6 @@ func readJobPayload(r *store.Reader, job string, version uint64) ([]byte, error)
 // loadParents returns the body of a webhook that follows other executions (Job.Follow).
 func (s payloadSource) loadParents(ctx context.Context) ([]byte, error) {
 	body, err := s.agent.cfg.ParentsPayload(ctx, s.attempt.ID, s.attempt.Parents)
-	allowance.ClaimOf(s.attempt).SetSize(len(body))
+	payloadmem.ClaimOf(s.attempt).SetSize(len(body))
 	return body, err
 }

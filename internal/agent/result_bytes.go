@@ -3,7 +3,7 @@ package agent
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -21,7 +21,7 @@ func dataBytes(cmds ...*raftfsm.Command) (n int64) {
 // batch in memory. tag is that of an attempt whose result is about to be queued.
 func (r *results) noteJob(job string, tag any) {
 	state, ok := tag.(*attemptState)
-	if !ok || state.jobBytes <= allowance.Small {
+	if !ok || state.jobBytes <= payloadmem.Small {
 		return
 	}
 	r.mu.Lock()

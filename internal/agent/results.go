@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/fakeclock"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/fakeclock"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -36,7 +36,7 @@ type results struct {
 	flushWaiters []chan struct{} // closed when all is committed
 
 	commitTakes    time.Duration     // on average; only commitQueued uses it
-	commitFailures lasting.Condition // results cannot be committed
+	commitFailures logonce.Condition // results cannot be committed
 }
 
 // attemptState is what the agent knows of an attempt that the dispatcher runs.
@@ -89,7 +89,7 @@ const (
 )
 
 func newResults(a *Agent) *results {
-	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: !fakeclock.InUse(), commitFailures: lasting.Condition{Patience: stalledAfter}}
+	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: !fakeclock.InUse(), commitFailures: logonce.Condition{Patience: stalledAfter}}
 }
 
 // report receives the result of an attempt from the dispatcher, and queues the command that commits it.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -23,7 +23,7 @@ var payloadSeed = maphash.MakeSeed()
 
 // Watch notes the payload of an attempt whose handler has not begun.
 func (p *SharedPayload) Watch(at *dispatch.Attempt) {
-	if claim := allowance.ClaimOf(at); claim == nil || !claim.IsOwn {
+	if claim := payloadmem.ClaimOf(at); claim == nil || !claim.IsOwn {
 		p.attempt = at
 		p.sum = maphash.Bytes(payloadSeed, at.Payload)
 	}
@@ -32,7 +32,7 @@ func (p *SharedPayload) Watch(at *dispatch.Attempt) {
 // NeedsCopy reports whether the handler, which may write into its payload, must get a copy of the attempt's. A large
 // payload is loaded for this attempt alone, and its claim has no room for another copy.
 func (p *SharedPayload) NeedsCopy() bool {
-	return p.attempt != nil && len(p.attempt.Payload) <= allowance.Small
+	return p.attempt != nil && len(p.attempt.Payload) <= payloadmem.Small
 }
 
 // Command returns the command that has to precede a checkpoint at a feature level, nil if none has to.
@@ -55,7 +55,7 @@ func (p *SharedPayload) original() (payload []byte, ok bool) {
 	if maphash.Bytes(payloadSeed, p.attempt.Payload) == p.sum {
 		return p.attempt.Payload, true
 	}
-	payload, err := allowance.ClaimOf(p.attempt).Load()
+	payload, err := payloadmem.ClaimOf(p.attempt).Load()
 	return payload, err == nil && maphash.Bytes(payloadSeed, payload) == p.sum
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -88,10 +88,10 @@ type Keeper struct {
 	disarmed    bool            // this process has stored an undo for RestoreBefore
 	unlisted    ownChanges
 	still       stillness
-	failing     lasting.Condition
-	displaced   lasting.Condition
-	copied      lasting.Condition
-	piling      lasting.Condition
+	failing     logonce.Condition
+	displaced   logonce.Condition
+	copied      logonce.Condition
+	piling      logonce.Condition
 
 	mu      sync.Mutex
 	status  Status

@@ -12,7 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/chronos-go/chronos/backup"
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 // Each process that may write backups has a lock file in the store, until it has written its last backup. A scheduler that
@@ -68,7 +68,7 @@ type Lock struct {
 	slowest    time.Duration   // the longest time that a Put or Delete has taken
 	lastPut    time.Duration   // the time that the last Put has taken
 	hasRested  bool            // after an idle round, little of lockSilence is left for a request that hangs
-	failing    lasting.Condition
+	failing    logonce.Condition
 
 	mu        sync.Mutex
 	standing  standing
@@ -81,7 +81,7 @@ type Lock struct {
 // NewLock returns a Lock that is not held.
 func NewLock(cfg LockConfig) *Lock {
 	return &Lock{
-		LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, patience: lockRound, failing: lasting.Condition{Patience: lockSilence},
+		LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, patience: lockRound, failing: logonce.Condition{Patience: lockSilence},
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 // Default sizes of the guard.
@@ -78,9 +78,9 @@ type Guard struct {
 
 	short atomic.Bool // new files could not be created when that was last tried
 
-	shortageLog lasting.Condition // logs that files cannot be created
-	fullLog     lasting.Condition // logs that the disk is full
-	reserveLog  lasting.Condition // logs that the reserve cannot be created
+	shortageLog logonce.Condition // logs that files cannot be created
+	fullLog     logonce.Condition // logs that the disk is full
+	reserveLog  logonce.Condition // logs that the reserve cannot be created
 }
 
 // NewGuard returns a Guard, which refuses writes before the disk of dir is full. dir must exist.

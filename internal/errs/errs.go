@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -40,7 +40,7 @@ func (l *look) checkEnded(x *execution) {
 		l.checkEndedByRestore(x)
 	case x.hasFailed():
 		l.checkFailure(x)
-	case until.HasCanceled(x.Execution):
+	case scheduleend.HasCanceled(x.Execution):
 		l.checkEndedByUntil(x)
 	case !l.needsRepair(x):
 	case x.Reason == store.Reason_REASON_MAX_RUNS:

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -34,9 +34,9 @@ func (l *look) checkFailedBeyondEnd(x *execution) {
 	if !x.HasCheckpoint || x.Dismissed || !store.IsForDueTime(x.Execution) {
 		return
 	}
-	end := until.OfJob(x.job.def)
+	end := scheduleend.OfJob(x.job.def)
 	if x.Group != "" {
-		end = until.OfGroup(l.groupSchedule(x))
+		end = scheduleend.OfGroup(l.groupSchedule(x))
 	}
 	if end.Excludes(x.Due) {
 		l.checkEndedByUntil(x)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
 

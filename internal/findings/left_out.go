@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/commit/neverran"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/makeup"
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -46,7 +46,7 @@ func (l *look) amountOf(x *execution) int {
 	if x.RangeCount <= 1 || x.RangeCount > rememberedMax || !l.mayBePartlySettled(x) {
 		return all
 	}
-	open, err := makeup.CountRuns(l.r, &l.finder.schedules, x.id(), store.Always)
+	open, err := neverran.CountRuns(l.r, &l.finder.schedules, x.id(), store.Always)
 	l.noteRead(err)
 	l.cost += all
 	return cmp.Or(open, all) // 0 if no known schedule lists the range
@@ -54,11 +54,11 @@ func (l *look) amountOf(x *execution) int {
 
 func (l *look) mayBePartlySettled(x *execution) bool {
 	if x.Group != "" {
-		return until.OfGroup(l.groupSchedule(x)).Excludes(x.RangeTo)
+		return scheduleend.OfGroup(l.groupSchedule(x)).Excludes(x.RangeTo)
 	}
 	backfills, err := l.r.Backfills(x.job.id)
 	l.noteRead(err)
-	return len(backfills) > 0 || until.OfJob(x.job.record.GetDefinition()).Excludes(x.RangeTo)
+	return len(backfills) > 0 || scheduleend.OfJob(x.job.record.GetDefinition()).Excludes(x.RangeTo)
 }
 
 var whyLeftOut = map[store.Reason]string{

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
 

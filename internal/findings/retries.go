@@ -3,7 +3,7 @@ package findings
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -63,7 +63,7 @@ func (l *look) endsAtItsTurn(x *execution) bool {
 	if !store.IsForDueTime(x.Execution) || x.RedrivenUnder != 0 {
 		return false
 	}
-	end, err := until.Read(l.r, x.job.id, x.Group)
+	end, err := scheduleend.Read(l.r, x.job.id, x.Group)
 	l.noteRead(err)
 	return end.Excludes(x.Due)
 }

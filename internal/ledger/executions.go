@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/heap"
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/store"
 )
 

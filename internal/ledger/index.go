@@ -7,8 +7,8 @@ import (
 	"iter"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/heap"
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/store"
 )
 

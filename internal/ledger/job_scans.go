@@ -7,7 +7,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
 

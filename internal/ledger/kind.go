@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
 

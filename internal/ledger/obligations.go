@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/until"
+	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -12,8 +12,8 @@ import (
 // agree. For consecutive records of one job, it reads the job once.
 type Obligations struct {
 	debtor store.Debtor
-	end    until.End      // of that job's own schedule
-	pauses []store.Period // of that job; nil until they are needed
+	end    scheduleend.End // of that job's own schedule
+	pauses []store.Period  // of that job; nil until they are needed
 }
 
 // Of returns the obligation that a record has at present. Work that is not open any more is excused, and so is that of
@@ -51,7 +51,7 @@ func (o *Obligations) HasEnded(r *store.Reader, job, exec string, x *store.Execu
 }
 
 func hasEndedInGroup(g *store.GroupSchedule, exec string, x *store.Execution) bool {
-	return store.HasLeft(g, exec, x) || until.OfGroup(g).Excludes(x.Due)
+	return store.HasLeft(g, exec, x) || scheduleend.OfGroup(g).Excludes(x.Due)
 }
 
 func (o *Obligations) readJob(r *store.Reader, id string) error {
@@ -68,7 +68,7 @@ func (o *Obligations) readJob(r *store.Reader, id string) error {
 	}
 	o.pauses = nil
 	o.debtor, err = r.Debtor(id, job, st)
-	o.end = until.OfJob(o.debtor.Definition)
+	o.end = scheduleend.OfJob(o.debtor.Definition)
 	return err
 }
 

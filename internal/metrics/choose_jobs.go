@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/ledger/backlog"
 )
 
 // Chooser chooses the jobs that get series of their own, up to a limit: declared, failing and overdue jobs

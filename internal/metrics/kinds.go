@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/backlog"
+	"github.com/chronos-go/chronos/internal/ledger/backlog"
 )
 
 // kindsMax is how many kinds have series besides chronos.KindOther. The state machine has the same limit, but

@@ -1,7 +1,7 @@
 package metrics
 
 import (
-	"github.com/chronos-go/chronos/internal/backlog"
+	"github.com/chronos-go/chronos/internal/ledger/backlog"
 )
 
 // nobody is the part of backlog.Room that no running node can take. NodeStatus.Waiting reports it; the survey

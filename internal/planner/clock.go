@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/grid"
+	"github.com/chronos-go/chronos/internal/base/aligned"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -200,7 +200,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 	if p.cfg.SimulatedClock {
 		every = checkEverySimulated
 	}
-	tick := time.NewTimer(grid.Until(every))
+	tick := time.NewTimer(aligned.Until(every))
 	defer tick.Stop()
 	for len(p.clock.backfills) > 0 { // drop what is left from when this node planned before
 		<-p.clock.backfills
@@ -215,7 +215,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			tick.Reset(grid.Until(every))
+			tick.Reset(aligned.Until(every))
 			work = p.checkCorrectedDeadlines()
 		case cmd := <-p.clock.backfills: // for due times that were recorded as missed
 			work = append(work, cmd)

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/heap"
+	"github.com/chronos-go/chronos/internal/base/heap"
 	"github.com/chronos-go/chronos/store"
 )
 

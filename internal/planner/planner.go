@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/fakeclock"
-	"github.com/chronos-go/chronos/internal/grid"
-	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/fakeclock"
+	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -46,7 +46,7 @@ type Config struct {
 	// SharesEntries lets the runs of groups start up to 100 ms late if many follow each other closely.
 	SharesEntries bool
 	// Notes returns what earlier processes have left. Nil: there were none.
-	Notes func() *lives.Notebook
+	Notes func() *duties.Notebook
 	// BeforePass lets a test decide when a pass begins. It may be nil.
 	BeforePass func()
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
@@ -66,7 +66,7 @@ type Planner struct {
 	payloads       payloadCount // of the current pass
 	series         SeriesReader // likewise
 	passLength     int          // how many tasks the next pass takes; 0 means batchMax
-	overload       lasting.Condition
+	overload       logonce.Condition
 	firstDueFinder firstDueFinder
 	janitor        *janitor
 	indexer        *indexer
@@ -81,8 +81,8 @@ type Planner struct {
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
 	if cfg.Notes == nil {
-		notes := &lives.Notebook{}
-		cfg.Notes = func() *lives.Notebook { return notes }
+		notes := &duties.Notebook{}
+		cfg.Notes = func() *duties.Notebook { return notes }
 	}
 	p := &Planner{cfg: cfg, indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
 	p.janitor = newJanitor(cfg, p.Behind)
@@ -202,7 +202,7 @@ func (p *Planner) idleTime() time.Duration {
 	now := p.now()
 	longest := sleepMax
 	if wakeAt > now+sleepMax && p.sharesWakeUps {
-		longest = int64(grid.Until(time.Duration(sleepMax)))
+		longest = int64(aligned.Until(time.Duration(sleepMax)))
 	}
 	if p.cfg.SimulatedClock {
 		longest = sleepMaxSimulated

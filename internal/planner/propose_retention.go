@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -113,7 +113,7 @@ func (j *janitor) run(ctx context.Context, last lastRun) {
 	if last.wasShort {
 		report(j.catchUp(ctx, last))
 	}
-	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *lives.Notes) { n.ShortRuns = 0 }) })
+	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *duties.Notes) { n.ShortRuns = 0 }) })
 	for sleep(ctx, every) {
 		report(j.prune(ctx))
 		report(j.removeOldEvents(ctx))

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -28,7 +28,7 @@ type lastRun struct {
 
 // noteRun counts this run as short in advance.
 func (p *Planner) noteRun() (last lastRun) {
-	p.cfg.Notes().Edit(func(n *lives.Notes) {
+	p.cfg.Notes().Edit(func(n *duties.Notes) {
 		if now := p.cfg.time(); now.Sub(n.NewReading).Abs() >= pruneEvery {
 			n.OldReading = n.NewReading
 			n.NewReading = now
@@ -55,7 +55,7 @@ func (j *janitor) catchUp(run context.Context, last lastRun) error {
 		j.trustedUntil = last.reading.Add(trustedGap)
 		defer func() { j.trustedUntil = time.Time{} }()
 	}
-	if mustWait := j.cfg.Notes().Begin(lives.Retention, 0); mustWait {
+	if mustWait := j.cfg.Notes().Begin(duties.Retention, 0); mustWait {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(run), overtime)
 		defer cancel()
 		if err := j.pruneAtStart(ctx); ctx.Err() == nil {
@@ -78,14 +78,14 @@ func (j *janitor) pruneAtStart(ctx context.Context) error {
 		j.expiredBefore = minTime
 		return err
 	}
-	j.cfg.Notes().Done(lives.Retention)
+	j.cfg.Notes().Done(duties.Retention)
 	return nil
 }
 
 // continueScan applies retention to the jobs after those that earlier runs have checked.
 func (j *janitor) continueScan(ctx context.Context) (err error) {
 	var scanned int
-	j.cfg.Notes().Edit(func(n *lives.Notes) { scanned = n.JobsScanned })
+	j.cfg.Notes().Edit(func(n *duties.Notes) { scanned = n.JobsScanned })
 	if j.scanFrom, err = j.jobAt(scanned); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (j *janitor) continueScan(ctx context.Context) (err error) {
 			return err
 		}
 		scanned += jobsPerScan
-		j.cfg.Notes().Edit(func(n *lives.Notes) { n.JobsScanned = scanned })
+		j.cfg.Notes().Edit(func(n *duties.Notes) { n.JobsScanned = scanned })
 		if j.scanFrom == "" {
 			break
 		}

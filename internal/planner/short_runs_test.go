@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func newHistoryWithNotes(t *testing.T) *history {
 	h := newHistory(t, raftfsm.Level5)
-	notes := &lives.Notebook{}
-	h.cfg.Notes = func() *lives.Notebook { return notes }
+	notes := &duties.Notebook{}
+	h.cfg.Notes = func() *duties.Notebook { return notes }
 	return h
 }
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
 // Config describes a node, and how it reaches the others.
@@ -87,7 +87,7 @@ type Mesh struct {
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
 	secretLoggedAt    time.Time         // a node with other secrets
 	identityLoggedAt  time.Time         // a node of a cluster with another identity
-	acceptFails       lasting.Condition // the listener cannot accept connections
+	acceptFails       logonce.Condition // the listener cannot accept connections
 	suspended         bool
 	isClosed          bool
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/fakeclock"
+	"github.com/chronos-go/chronos/internal/base/fakeclock"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 

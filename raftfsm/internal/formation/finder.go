@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/base/logonce"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
@@ -69,7 +69,7 @@ type Finder struct {
 	found   chan struct{}                                                           // there is a new address to ask
 	changed chan struct{}                                                           // an address has answered or failed
 
-	discoverFails, ambiguous, duplicateName, waiting lasting.Condition
+	discoverFails, ambiguous, duplicateName, waiting logonce.Condition
 
 	mu           sync.Mutex
 	stage        Stage

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/grid"
+	"github.com/chronos-go/chronos/internal/base/aligned"
 )
 
 // restMax is how long Raft sends nothing to a follower that has all entries, and knows that they are committed.
@@ -194,7 +194,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	if committed > 0 && t.endsAt(committed) {
 		select {
 		case <-news:
-		case <-grid.Next(restMax):
+		case <-aligned.Next(restMax):
 		case <-t.streams.done:
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lag"
+	"github.com/chronos-go/chronos/internal/base/cpulag"
 )
 
 // A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still takes
@@ -30,7 +30,7 @@ var errPeerBusy = errors.New("the peer is busy")
 // SilenceWatch drops connections that this node has made, when they have stopped answering.
 type SilenceWatch struct {
 	// Lag lengthens all waits for other nodes. Replace it only before the first connection.
-	Lag *lag.Meter
+	Lag *cpulag.Meter
 
 	patience time.Duration // for each step of a check
 	log      *slog.Logger
@@ -42,7 +42,7 @@ type SilenceWatch struct {
 // NewSilenceWatch returns a watch that waits for patience before it checks a silent connection, and after each
 // step of the check.
 func NewSilenceWatch(patience time.Duration, log *slog.Logger) *SilenceWatch {
-	return &SilenceWatch{Lag: new(lag.Meter), patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
+	return &SilenceWatch{Lag: new(cpulag.Meter), patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
 }
 
 // silenceCheck has the questions that distinguish a dead connection from a busy peer.

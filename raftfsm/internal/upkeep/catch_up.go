@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
@@ -31,18 +31,18 @@ func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
 	if !k.isVerified() {
 		rest = verifiedLasts
 	}
-	mustWait := k.notes.Begin(lives.Files, rest)
+	mustWait := k.notes.Begin(duties.Files, rest)
 	k.tasks.Go(func() {
 		defer close(done)
 		if err := k.doDueDuties(ctx); err != nil { // the regular checks try again, and report it
 			k.cfg.Log.Debug("chronos: freeing disk space", "error", err)
 		}
 		if ctx.Err() == nil {
-			k.notes.Done(lives.Files)
+			k.notes.Done(duties.Files)
 		}
 	})
 	if mustWait && !k.cfg.InCluster { // a member may lead already, and would hold up all others
-		k.notes.Await(starting, lives.Files, done, k.cfg.Log)
+		k.notes.Await(starting, duties.Files, done, k.cfg.Log)
 	}
 	return done
 }

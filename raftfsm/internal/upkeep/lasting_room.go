@@ -3,7 +3,7 @@ package upkeep
 import (
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 )
 
 // Refused work can be sent again, but history that is shed is gone. So new work goes by the room of the moment, and
@@ -20,7 +20,7 @@ func (k *Keeper) lastingRoom(r *Reading) (room int64) {
 	if r.OwnRoom == 0 { // nothing can be shed, and the first bytes that a clean-up frees say nothing about the room
 		return 0
 	}
-	k.notes.Edit(func(n *lives.Notes) {
+	k.notes.Edit(func(n *duties.Notes) {
 		if !k.hasLastingRoom {
 			n.Room.Bytes = roomBeforeStart(n.Room.Bytes, r)
 		}
@@ -44,20 +44,20 @@ func roomBeforeStart(noted int64, first *Reading) int64 {
 }
 
 // followRoom returns the lasting room after a measurement. It ignores small changes, each of which would cost a write.
-func followRoom(r lives.Room, measured int64, now time.Time) lives.Room {
+func followRoom(r duties.Room, measured int64, now time.Time) duties.Room {
 	exceeds := func(a, b int64) bool { return a > b+b/64 }
 	if unseen := now.Sub(r.SeenAt); !r.SeenAt.IsZero() && unseen.Abs() >= time.Minute {
 		r.Lasted += min(max(unseen, 0), unseenMax)
 		r.SeenAt = now
 	}
 	if r.Lasted >= shortageLasts {
-		r = lives.Room{Bytes: r.Largest}
+		r = duties.Room{Bytes: r.Largest}
 	}
 	switch {
 	case exceeds(measured, r.Bytes):
-		return lives.Room{Bytes: measured}
+		return duties.Room{Bytes: measured}
 	case !exceeds(r.Bytes, measured):
-		return lives.Room{Bytes: r.Bytes}
+		return duties.Room{Bytes: r.Bytes}
 	case r.SeenAt.IsZero():
 		r.SeenAt = now
 	}

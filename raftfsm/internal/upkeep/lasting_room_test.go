@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/lives"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
 func TestLastingRoomIsTheLargestOfAnHour(t *testing.T) {
-	var room lives.Room
+	var room duties.Room
 	now := time.Unix(1e9, 0)
 	for i, c := range []struct {
 		times          int

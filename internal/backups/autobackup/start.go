@@ -1,0 +1,98 @@
+package autobackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/backups/restore"
+	"github.com/chronos-go/chronos/internal/disk/duties"
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// Start restores the newest backup if the options ask for it, and then begins to write backups.
+func (l *LifeCycle) Start(ctx context.Context) error {
+	if l.options.Restore != nil {
+		if err := l.node.Restore(ctx, l.whatToRestore()); err != nil {
+			return err
+		}
+	}
+	if l.options.writes() {
+		l.lock.Hold()
+		l.startKeeper(ctx)
+	}
+	return nil
+}
+
+// startKeeper begins to write backups. It waits for the first round if the last processes of a single node have all
+// ended before that, and without a last backup.
+func (l *LifeCycle) startKeeper(starting context.Context) {
+	notes := l.node.Notes()
+	mustWait := notes.Begin(duties.Backup, l.options.Interval)
+	done := make(chan struct{})
+	cfg := l.keeperConfig()
+	cfg.AfterRound = sync.OnceFunc(func() {
+		notes.Done(duties.Backup)
+		close(done)
+	})
+	l.keeper = backups.Start(cfg)
+	if mustWait && l.options.Cluster == nil {
+		l.awaitFirstRound(starting, done)
+	}
+}
+
+// firstAnswerLimit is how long a start waits for a backup if the store answers no call.
+const firstAnswerLimit = 5 * time.Second
+
+// awaitFirstRound holds up a start until done is closed. It gives up early on a store that does not answer. More time
+// would not help then, so it ends that wait through the context, which does not make the next wait longer.
+func (l *LifeCycle) awaitFirstRound(starting context.Context, done <-chan struct{}) {
+	ctx, giveUp := context.WithCancelCause(starting)
+	defer giveUp(nil)
+	check := time.AfterFunc(firstAnswerLimit, func() {
+		if !l.store.hasAnswered() {
+			giveUp(errNoAnswer)
+		}
+	})
+	defer check.Stop()
+	l.node.Notes().Await(ctx, duties.Backup, done, l.node.Logger)
+	if errors.Is(context.Cause(ctx), errNoAnswer) {
+		l.node.Logger.Warn("chronos: the store of backups does not answer; starting without waiting for the backup", "duration", firstAnswerLimit,
+			"advice", "check the backup store and the network to it; if the store is only slow, let one process run until it has written a backup")
+	}
+}
+
+var errNoAnswer = errors.New("the store has answered no call")
+
+// whatToRestore says which backup a new scheduler loads, and how long it waits for the lock.
+func (l *LifeCycle) whatToRestore() restore.Start {
+	o := &l.options
+	start := restore.Start{
+		Options: *o.Restore, Store: o.Store, Lock: l.lock, Required: o.Required, ReadOnly: o.ReadOnly,
+		RestoreBefore: o.RestoreBefore, LockTimeout: o.LockTimeout, LateDiscovery: l.lateDiscovery,
+	}
+	if o.Cluster != nil {
+		start.JoinTimeout = o.Cluster.JoinTimeout
+	}
+	return start
+}
+
+// lateDiscovery returns an error if a single replica has formed its own cluster, and only then discovered its
+// predecessor. Waiting for the predecessor's lock would be futile, because the platform may keep the
+// predecessor running until this node is ready.
+func (l *LifeCycle) lateDiscovery() error {
+	if !l.options.isSingleReplica() {
+		return nil
+	}
+	for _, w := range l.node.Warnings() {
+		if w.Kind == raftfsm.OtherCluster {
+			return errs.Also(fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
+				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), errs.ErrLocked)
+		}
+	}
+	return nil
+}

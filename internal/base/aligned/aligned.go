@@ -1,0 +1,18 @@
+// Package aligned lets the periodic checks of a node happen together. Waking an idle process costs more than most checks
+// do, and tickers that began at different moments each wake it.
+package aligned
+
+import "time"
+
+// offset keeps the checks away from the full seconds, at which jobs are due.
+const offset = 37 * time.Millisecond
+
+// Until returns the time until the next point of a grid with the given interval. That is never longer than the
+// interval. The grid follows the wall clock, so the nodes of a cluster share it.
+func Until(interval time.Duration) time.Duration {
+	now := time.Now().Add(-offset)
+	return now.Truncate(interval).Add(interval).Sub(now)
+}
+
+// Next returns a channel that fires at the next point of a grid.
+func Next(interval time.Duration) <-chan time.Time { return time.After(Until(interval)) }
