@@ -201,7 +201,8 @@ func (g *generation) writeLastPart(p *flushPlan, changes []memory.Change, size i
 			return err
 		}
 	}
-	if err := withoutYielding(g.db, w.Commit); err != nil {
+	pacerOf(g.db).spareCommit()
+	if err := w.Commit(); err != nil {
 		return err
 	}
 	if dropRedo {

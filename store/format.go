@@ -59,7 +59,8 @@ func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
 	if err := addMetaRecords(w, format, applied); err != nil {
 		return err
 	}
-	return withoutYielding(db, w.Commit)
+	pacerOf(db).spareCommit()
+	return w.Commit()
 }
 
 // loadMetaRecords reads the log ID and the applied index from Badger, after it has completed a write

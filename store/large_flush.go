@@ -26,7 +26,8 @@ func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
 	if err := s.prepareWrite(g, ownRecordsOnly); err != nil {
 		return err
 	}
-	return withoutYielding(g.db, func() error { return g.redo.Switch(g.db, file, changes.Applied) })
+	pacerOf(g.db).spareCommit()
+	return g.redo.Switch(g.db, file, changes.Applied)
 }
 
 // writeParts writes the changes of a flush in as many Badger transactions (parts) as they need. Reads use
@@ -77,7 +78,8 @@ func (g *generation) writePart(changes []memory.Change, size int) error {
 	if err := addChanges(w, changes); err != nil {
 		return err
 	}
-	if err := withoutYielding(g.db, w.Commit); err != nil {
+	pacerOf(g.db).spareCommit()
+	if err := w.Commit(); err != nil {
 		return err
 	}
 	return g.allocateAfterWrite(size)

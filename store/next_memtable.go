@@ -53,7 +53,8 @@ func (s *Store) beginNextMemtable(g *generation) error {
 		s.opts.beforeNextMemtable()
 	}
 	g.gotWork = time.Now()
-	return s.wakeDiskWatch(withoutYielding(g.db, g.fix.Next))
+	pacerOf(g.db).spareCommit()
+	return s.wakeDiskWatch(g.fix.Next())
 }
 
 // removeAllocPool makes Badger free the buffer of each table that it has built. Otherwise it keeps eight buffers,

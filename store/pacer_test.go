@@ -9,12 +9,12 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-func TestBadgerLogYields(t *testing.T) {
+func TestPacerYields(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var hasRun atomic.Bool
 	go hasRun.Store(true)
 	for range 10 { // fewer than the tables that make a deadlock
-		newBadgerLog(nil).Debugf("filled a table")
+		newPacer(Options{}.withDefaults()).Debugf("filled a table")
 	}
 	if !hasRun.Load() {
 		t.Error("a goroutine that is ready has not run")
@@ -24,7 +24,7 @@ func TestBadgerLogYields(t *testing.T) {
 // countYields counts the yields of an idle Badger from now on.
 func countYields(db *badger.DB) *atomic.Int64 {
 	var yields atomic.Int64
-	db.Opts().Logger.(*badgerLog).yield = func() { yields.Add(1) }
+	pacerOf(db).yield = func() { yields.Add(1) }
 	return &yields
 }
 
@@ -39,10 +39,11 @@ func TestCompactionYieldsAfterEachTable(t *testing.T) {
 	}
 	yields := countYields(db)
 	var looks atomic.Int64 // at the heap
-	db.Opts().Logger.(*badgerLog).collect = func() { looks.Add(1) }
+	pacerOf(db).collect = func() { looks.Add(1) }
+	o.rewrites.Add(1)
 	for n := range 4 {
-		err := withoutYielding(db, func() error { return putKiBs(db, n*1_000, 1_000) })
-		if err != nil {
+		pacerOf(db).spareCommit()
+		if err := putKiBs(db, n*1_000, 1_000); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -67,12 +68,10 @@ func TestCompactionYieldsDuringACommit(t *testing.T) {
 	defer closeResting(t, db)
 	yields := countYields(db)
 	const tables = 12
-	_ = withoutYielding(db, func() error {
-		for range tables {
-			db.Opts().Logger.Debugf("filled a table")
-		}
-		return nil
-	})
+	pacerOf(db).spareCommit()
+	for range tables {
+		db.Opts().Logger.Debugf("filled a table")
+	}
 	if got := yields.Load(); got != tables-callsOfACommit {
 		t.Errorf("%d yields for %d tables", got, tables)
 	}
@@ -92,5 +91,29 @@ func TestFlushesDoNotYield(t *testing.T) {
 		if n := yields.Load(); n >= 3*flushes {
 			t.Errorf("%s: %d yields in %d flushes", name, n, flushes)
 		}
+	}
+}
+
+func TestOnlyARewriteCallsTheCollector(t *testing.T) {
+	t.Parallel()
+	s := open(t, Options{Dir: fastDir(t), NoCompaction: true, NoSync: true})
+	// collectors returns how many of the store's Badgers call the collector after a table.
+	collectors := func() (n int) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, g := range s.generations {
+			p := &pacer{yield: func() {}, collect: func() { n++ }, rewrites: pacerOf(g.db).rewrites}
+			p.Debugf("filled a table")
+		}
+		return n
+	}
+	jobs(t, s, 0, 10)
+	before, during := collectors(), 0
+	err := s.Rewrite(t.Context(), func(switchOver func() error) error {
+		during = collectors()
+		return switchOver()
+	})
+	if after := collectors(); err != nil || before != 0 || during != 2 || after != 0 {
+		t.Errorf("%d Badgers collect before a rewrite, %d during it, and %d after it: %v", before, during, after, err)
 	}
 }

@@ -1,0 +1,49 @@
+package store
+
+import (
+	"runtime"
+	"sync/atomic"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/internal/base/container"
+)
+
+// pacer slows the workers of one Badger's compactions, so that they hold fewer buffers at once. It is a part of Badger's
+// logger, because the workers call nothing else of ours.
+type pacer struct {
+	yield    func()
+	collect  func()
+	rewrites *atomic.Int32 // see Options.rewrites
+	spared   atomic.Int32  // how many further calls of Debugf do not yield, if it is positive
+}
+
+func newPacer(o Options) *pacer {
+	return &pacer{yield: runtime.Gosched, collect: container.CollectIfFull, rewrites: o.rewrites}
+}
+
+func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer }
+
+// Debugf logs nothing, but lets other goroutines run. The workers of a compaction call it after each table that they have
+// filled. Otherwise they outrun the goroutines that write these tables.
+//
+// The yield also makes a deadlock rarer. If workers fill a dozen tables while the goroutine that starts them waits, it
+// finds no place for the next worker, and the compaction never ends (Badger's pull request 1795).
+//
+// A rewrite runs two Badgers, whose garbage would fill a small container. Only then do the workers also wait for Go's
+// collector, which otherwise is the program's own business.
+func (p *pacer) Debugf(string, ...any) {
+	if p.rewrites.Load() > 0 {
+		p.collect()
+	}
+	if p.spared.Load() <= 0 || p.spared.Add(-1) < 0 {
+		p.yield()
+	}
+}
+
+// callsOfACommit is how often a commit calls Debugf.
+const callsOfACommit = 4
+
+// spareCommit keeps the next commit from yielding, which would take long in a busy program. It spares only as many calls
+// as the commit makes, or a compaction would not yield while the commit waits for the disk.
+func (p *pacer) spareCommit() { p.spared.Store(callsOfACommit) }
