@@ -7,12 +7,12 @@ import "time"
 // offset keeps the checks away from the full seconds, at which jobs are due.
 const offset = 37 * time.Millisecond
 
-// Until returns the time until the next point of a grid with the given interval. That is never longer than the
-// interval. The grid follows the wall clock, so the nodes of a cluster share it.
+// Until returns the time until the next check with the given interval, which is never longer than the interval. The
+// checks are aligned to the wall clock, so the nodes of a cluster make them together.
 func Until(interval time.Duration) time.Duration {
 	now := time.Now().Add(-offset)
 	return now.Truncate(interval).Add(interval).Sub(now)
 }
 
-// Next returns a channel that fires at the next point of a grid.
+// Next returns a channel that fires at the next check; see [Until].
 func Next(interval time.Duration) <-chan time.Time { return time.After(Until(interval)) }

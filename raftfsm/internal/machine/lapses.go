@@ -5,7 +5,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// This file stores what package until needs beyond the present schedule.
+// This file stores what package scheduleend needs beyond the present schedule.
 
 // lapsesMax is for how many returns of a customer a schedule remembers what its ends have cut off.
 const lapsesMax = 8
