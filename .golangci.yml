@@ -12,7 +12,7 @@ linters:
     - bidichk         # no invisible characters that turn the text around
     - bodyclose       # HTTP bodies are closed
     - copyloopvar
-    - depguard        # the import order: see below
+    - depguard        # see below
     - durationcheck   # no duration times duration
     - errcheck
     - errorlint       # errors.Is and errors.As instead of == and type assertions
@@ -31,8 +31,8 @@ linters:
     - wastedassign
 
   settings:
-    # docs/design.md#files-and-folders. Tests may import what they like,
-    # but the engines stay behind their packages there, too.
+    # TestDesignTree checks the order of imports in docs/design.md#files-and-folders. These rules are stricter. Tests may
+    # import what they like, but the engines stay behind their packages there, too.
     depguard:
       rules:
         no-std-log:
@@ -97,28 +97,18 @@ linters:
               desc: users may upgrade the root alone, so each internal name that another module uses is frozen; go through internal/bridge
         leaves:
           list-mode: lax
-          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/base/payloadmem/**", "**/internal/base/aligned/**", "**/internal/base/cpulag/**", "!$test"]
+          files: ["**/dispatch/**", "**/raftfsm/mesh/**", "!$test"]
           allow:
-            - github.com/chronos-go/chronos/internal/base/payloadmem
-            - github.com/chronos-go/chronos/internal/base/fakeclock
-            - github.com/chronos-go/chronos/internal/base/heap
-            - github.com/chronos-go/chronos/internal/base/logonce
-            - github.com/chronos-go/chronos/internal/schedule/civil
+            - github.com/chronos-go/chronos/internal/base
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/base/payloadmem, internal/base/fakeclock, internal/base/heap, internal/base/logonce and internal/schedule/civil
-        store:
+              desc: of the module, dispatch and raftfsm/mesh import only the packages in internal/base
+        engines:
           list-mode: lax
-          files: ["**/store/**", "!$test"]
-          allow:
-            - github.com/chronos-go/chronos/internal/base/container
-            - github.com/chronos-go/chronos/internal/disk
-            - github.com/chronos-go/chronos/internal/base/aligned
-            - github.com/chronos-go/chronos/internal/base/logonce
-            - github.com/chronos-go/chronos/store/internal
+          files: ["**/raftfsm/**", "**/store/**", "!$test"]
           deny:
-            - pkg: github.com/chronos-go/chronos
-              desc: of the module, store imports only internal/base/container, internal/disk, internal/base/aligned and internal/base/logonce
+            - pkg: github.com/chronos-go/chronos/internal/schedule
+              desc: the proposer evaluates schedules, and puts the resulting times into the command
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]
@@ -187,7 +177,7 @@ linters:
             - sync
             - time
             - google.golang.org/protobuf/proto
-            - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/disk$
             - github.com/chronos-go/chronos/internal/base/logonce
             - github.com/chronos-go/chronos/internal/disk/duties
             - github.com/chronos-go/chronos/raftfsm/internal/command
@@ -218,29 +208,6 @@ linters:
             - github.com/chronos-go/chronos/raftfsm/internal/storage
             - github.com/chronos-go/chronos/raftfsm/mesh
             - github.com/chronos-go/chronos/store$
-        raftfsm:
-          list-mode: lax
-          files: ["**/raftfsm/**", "!$test"]
-          allow:
-            - github.com/chronos-go/chronos/internal/base/aligned
-            - github.com/chronos-go/chronos/internal/base/cpulag
-            - github.com/chronos-go/chronos/internal/disk
-            - github.com/chronos-go/chronos/internal/base/fakeclock
-            - github.com/chronos-go/chronos/internal/base/logonce
-            - github.com/chronos-go/chronos/internal/disk/duties
-          deny:
-            - pkg: github.com/chronos-go/chronos$
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
-            - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
-            - pkg: github.com/chronos-go/chronos/internal
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag, lasting and lives
-        below-root:
-          list-mode: lax
-          files: ["**/internal/findings/**", "**/internal/base/heap/**", "**/internal/ledger/kinds/**", "**/internal/ledger/**", "**/internal/planner/simulate/**", "**/internal/backups/restore/**", "**/internal/commit/roster/**", "!$test"]
-          deny:
-            - pkg: github.com/chronos-go/chronos$
-              desc: the root wires its internal packages; they import what is below them
         autobackup:
           list-mode: strict # it knows no definitions, events or rollouts, and asks the scheduler through autobackup.Node
           files: ["**/internal/backups/autobackup/**", "!$test"]
@@ -253,7 +220,7 @@ linters:
             - sync$
             - time
             - github.com/chronos-go/chronos/backup$
-            - github.com/chronos-go/chronos/internal/backups
+            - github.com/chronos-go/chronos/internal/backups$
             - github.com/chronos-go/chronos/internal/errs
             - github.com/chronos-go/chronos/internal/disk/duties
             - github.com/chronos-go/chronos/internal/backups/restore
@@ -288,30 +255,6 @@ linters:
             - maps
             - reflect
             - slices
-        write-path:
-          list-mode: lax
-          files: ["**/internal/commit/**", "**/internal/errs/**", "**/internal/bridge/**", "!$test"]
-          deny:
-            - pkg: github.com/chronos-go/chronos$
-              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
-            - pkg: github.com/chronos-go/chronos/internal/agent
-              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
-            - pkg: github.com/chronos-go/chronos/dispatch
-              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
-        planner:
-          list-mode: lax
-          files: ["**/internal/planner/**", "!$test"]
-          deny:
-            - pkg: github.com/chronos-go/chronos$
-              desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
-            - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
-        parts:
-          list-mode: lax
-          files: ["**/internal/agent/**", "**/internal/agent/leader/**", "**/internal/findings/overdue/**", "**/internal/findings/logging/**", "!$test"]
-          deny:
-            - pkg: github.com/chronos-go/chronos$
-              desc: the root imports its parts, and gives them the functions that they need
         leader:
           list-mode: lax
           files: ["**/internal/agent/leader/**", "**/internal/findings/overdue/**", "**/internal/findings/logging/**", "!$test"]
