@@ -24,7 +24,7 @@ type Choice struct {
 
 // Choose lists a store, and returns what a new scheduler can restore.
 func Choose(ctx context.Context, s backup.Store) (*Choice, error) {
-	l, err := new(catalog).list(ctx, s)
+	l, err := new(listCache).list(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -42,12 +42,12 @@ func (w *Wait) Choose(ctx context.Context) (*Choice, error) {
 }
 
 func choiceFrom(ctx context.Context, s backup.Store, l listing) (*Choice, error) {
-	files, err := orderRivals(ctx, s, l.files)
+	files, err := breakTies(ctx, s, l.files)
 	return &Choice{store: s, undos: l.undos, All: files}, err
 }
 
-// IsUsedUp reports whether a time is spent as Backups.RestoreBefore: a scheduler has gone back to it, or has
-// ignored it and gone on.
+// IsUsedUp reports whether a value of Backups.RestoreBefore must not be applied any more: a scheduler has rolled back
+// to that time, or has ignored the option and kept its state.
 func (c *Choice) IsUsedUp(before time.Time) bool {
 	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) && !u.allowsSecondTry(c.All) })
 }
@@ -81,8 +81,8 @@ func (c *Choice) Before(ctx context.Context, t time.Time) ([]File, error) {
 		ErrNoBackup, t.UTC().Format(time.RFC3339), c.All[len(c.All)-1].Time.Format(time.RFC3339))
 }
 
-// GoBack stores an undo, which sets aside all backups that are newer than to. before is the Backups.RestoreBefore that
-// has chosen to.
+// GoBack stores an undo, which sets aside all backups that are newer than to. before is the value of
+// Backups.RestoreBefore that has selected that backup.
 func (c *Choice) GoBack(ctx context.Context, to File, before time.Time) error {
 	u := undo{
 		number: 1, time: time.Now(), before: uint64(before.UnixNano()), nonce: rand.Uint32(),

@@ -2,25 +2,26 @@
 // files and their lock, and does not know why a scheduler starts or stops. Package autobackup decides when to start a
 // Keeper, when to restore, and whether a stop needs a last backup.
 //
-// A Lock makes a new scheduler wait for the last backup of its predecessor. It cannot stop a writer that was taken for dead.
-// Nor can it stop a copy of a writer's directory, which looks like the original. So these rules keep two writers apart:
+// A Lock makes a new scheduler wait for the last backup of its predecessor. It cannot stop a writer that was wrongly
+// presumed dead. Nor can it stop a copy of a writer's directory, which looks like the original. So these rules keep two
+// writers apart:
 //
 //   - Before a scheduler writes a backup, it commits a claim with a random ticket, and puts that ticket into
 //     the file's name. A file belongs to a state if that state knows its ticket. A restored state knows the
 //     tickets of its backup.
-//   - A scheduler writes only if the newest file belongs to its state. That stops a machine that comes back.
+//   - A scheduler writes only if the newest file belongs to its state. That stops an old machine that starts again.
 //   - The exception is a scheduler that has used the store without a break since before the writer of that
 //     file began. That writer is then a copy, which stops when it sees the original's next file.
 //   - After a person has recovered a cluster, the survivors claim the newest file of the lost nodes.
-//   - A writer removes the files of other processes only after they have had an hour to object in this way,
-//     and never within an hour after its state was restored.
+//   - A writer removes the files of other processes only after a grace period of an hour, in which the original can
+//     write such a file, and never within an hour after its state was restored.
 //
 // A node without a leader cannot commit a claim, and does not know whether the others go on. Its last backup must
 // rank below all that they write:
 //
 //   - It uses the newest claim that it has applied. Files of one claim are ordered by their position in the log.
 //   - If its cluster has never claimed a backup, the file is unclaimed. It ranks above the backup from which the
-//     cluster was restored, and below the cluster's first claim. It belongs to nobody, so it stops no writer.
+//     cluster was restored, and below the cluster's first claim. It belongs to no state, so it stops no writer.
 package backups
 
 import (
@@ -42,7 +43,7 @@ type File struct {
 	number uint64 // of its claim. It orders the files, whatever the clocks say
 	index  uint64 // in the log. It orders the files of one claim
 	ticket uint64
-	since  int64  // Unix milliseconds since which its writer had the store without a break
+	since  int64  // since when its writer has owned the store without a break, in Unix milliseconds
 	digest uint64 // of its content
 
 	unclaimed bool // the file has no claim: number belongs to the previous claim, and ticket is only random
@@ -50,7 +51,8 @@ type File struct {
 
 const (
 	nameFormat = "chronos-%010d-%s-%d-%x-%x-%x"
-	// Older releases ignore the name of an unclaimed file. They would take it for that of another writer.
+	// Older releases ignore the name of an unclaimed file. Otherwise they would mistake the file for that of another
+	// writer.
 	claimedEnd, unclaimedEnd = ".backup", ".unclaimed.backup"
 
 	timeFormat = "20060102T150405Z"
@@ -107,8 +109,8 @@ func (f File) rank() uint64 {
 	return 2 * f.number
 }
 
-// rivals reports whether two files have the same rank, so that only their positions in the log say which is newer.
-func (f File) rivals(other File) bool { return f.rank() == other.rank() }
+// hasSameRank reports whether two files have the same rank. Only their positions in the log then say which is newer.
+func (f File) hasSameRank(other File) bool { return f.rank() == other.rank() }
 
 // Claim returns the claim by which a restored state counts the file as its own. An unclaimed file uses up a
 // number, so that the files of the restored state rank above it.

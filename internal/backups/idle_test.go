@@ -76,7 +76,7 @@ func TestRequestsOfAnIdleNode(t *testing.T) {
 	})
 }
 
-// Newcomers of all releases take a holder for dead after 25 s, whenever they ask.
+// Starting schedulers of all releases presume a holder dead after 25 s, whenever they probe.
 func TestIdleHolderAnswersInTime(t *testing.T) {
 	for phase := time.Duration(0); phase < 20*time.Second; phase += 3 * time.Second {
 		whenIdle(t, func(s *billedStore) {
@@ -97,7 +97,7 @@ func TestIdleHolderRepeatsAnAnswerThatHangs(t *testing.T) {
 		whenIdle(t, func(s *billedStore) {
 			s.set(circumstances{follows: follows})
 			time.Sleep(time.Minute)
-			listsAt := s.Lock.catalog.last().began.Add(2 * listsEvery)
+			listsAt := s.Lock.listCache.last().began.Add(2 * listsEvery)
 			time.Sleep(time.Until(listsAt) - idleRound + time.Second) // just after the round before
 			s.putHangs.Store(true)
 			if _, took, err := s.await("new/a", time.Minute); !errors.Is(err, ErrLocked) {
@@ -115,7 +115,7 @@ func TestIdleNodeWakesUp(t *testing.T) {
 		whenIdle(t, func(s *billedStore) {
 			before := s.Status().Newest.Name
 			event(s.site)
-			time.Sleep(idleListing + lookMax)
+			time.Sleep(idleListing + pollIntervalMax)
 			if newest := s.Status().Newest.Name; newest == before || newest == "" {
 				t.Errorf("no backup after %s", name)
 			}
@@ -126,7 +126,7 @@ func TestIdleNodeWakesUp(t *testing.T) {
 func TestIdleNodeReportsAFailingStore(t *testing.T) {
 	whenIdle(t, func(s *billedStore) {
 		s.set(circumstances{listErr: errBoom, putErr: errBoom})
-		time.Sleep(lookMax + lockSilence)
+		time.Sleep(pollIntervalMax + lockSilence)
 		if err := s.Status().Err; !errors.Is(err, errBoom) {
 			t.Error(err)
 		}
@@ -139,7 +139,7 @@ func TestIdleLeaderNoticesASuccessorAfterAnOutage(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		s.set(circumstances{})
 		s.hold("new/a")
-		time.Sleep(lookMax)
+		time.Sleep(pollIntervalMax)
 		if st := s.Status(); !st.Displaced {
 			t.Errorf("%+v", st)
 		}
@@ -154,7 +154,7 @@ func TestIdleLeaderListsAfterAFreeze(t *testing.T) {
 		s.Lock.confirmed = thawed.Add(-lockSilence)
 		s.Lock.mu.Unlock()
 		time.Sleep(idleRound + time.Second)
-		if s.Lock.catalog.last().began.Before(thawed) {
+		if s.Lock.listCache.last().began.Before(thawed) {
 			t.Error("it has renewed its lock without looking for a successor")
 		}
 	})

@@ -23,8 +23,9 @@ type Config struct {
 	Keep     int
 	KeepDays int
 	Logger   *slog.Logger
-	// Vital reports whether the next start may have nothing but the backups. WriteLast then tries until its time is up.
-	Vital bool
+	// StartNeedsBackup reports whether the next start may have nothing but the backups. WriteLast then retries until
+	// its deadline.
+	StartNeedsBackup bool
 	// Single reports whether only one node has the state, except during a handover. Hurry then also works on a follower.
 	Single bool
 	// RestoreBefore is the option with which the scheduler has started. The Keeper keeps later starts from applying it.
@@ -59,11 +60,11 @@ type Status struct {
 // ErrOtherWriter means that the newest backup in the store is of another scheduler.
 var ErrOtherWriter = errors.New("another scheduler writes to the store of backups")
 
-// lookMax is the longest time between two looks at the store.
-const lookMax = time.Minute
+// pollIntervalMax is the longest time between two polls of the store.
+const pollIntervalMax = time.Minute
 
-// Keeper looks at the store on every node, so that each knows the newest backup and who has written since.
-// On the leader it also writes.
+// Keeper polls the store on every node, so that each node knows the newest backup and notices other writers. On the
+// leader it also writes the backups.
 type Keeper struct {
 	Config
 	stop  context.CancelFunc
@@ -75,23 +76,23 @@ type Keeper struct {
 	uploadTook atomic.Int64           // the duration of the last upload; 0 before the first
 
 	// One goroutine at a time uses these.
-	wasDown     bool            // the process has started without waiting for the lock, which a successor may have taken
-	ownedSince  time.Time       // since when the store has belonged to this state at each look; zero if not at the last
-	lastRound   time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
-	writesFrom  time.Time       // when this process wrote its first backup, or its first after another writer's
-	restoredAt  time.Time       // when the state was last restored from a backup, as of the last look
-	written     map[string]bool // the files of this process; true once it has read them back
-	verified    string          // the newest file that this process has read back
-	damaged     string          // the newest file that it has found damaged, and could not remove
-	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
-	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast and SaveOrphan
-	disarmed    bool            // this process has stored an undo for RestoreBefore
-	unlisted    ownChanges
-	still       stillness
-	failing     logonce.Condition
-	displaced   logonce.Condition
-	copied      logonce.Condition
-	piling      logonce.Condition
+	wasDown       bool            // the process has started without waiting for the lock, which a successor may have taken
+	ownedSince    time.Time       // since when the store has belonged to this state at each poll; zero if not at the last
+	lastRound     time.Time       // when the last round ended, by the wall clock, which also runs while the machine sleeps
+	writesFrom    time.Time       // when this process wrote its first backup, or its first after another writer's
+	restoredAt    time.Time       // when the state was last restored from a backup, as of the last poll
+	written       map[string]bool // the files of this process; true once it has read them back
+	verified      string          // the newest file that this process has read back
+	damaged       string          // the newest file that it has found damaged, and could not remove
+	unsavedFrom   uint64          // the first log entry that the store may lack after WriteLast
+	logged        *store.Snapshot // the state after the whole log; only in WriteOnlyLast and SaveOrphan
+	hasUnusedUndo bool            // this process has stored an undo for RestoreBefore
+	unlisted      ownChanges
+	unchanged     unchangedState
+	failing       logonce.Condition
+	displaced     logonce.Condition
+	copied        logonce.Condition
+	pruneFailing  logonce.Condition
 
 	mu      sync.Mutex
 	status  Status
@@ -109,18 +110,18 @@ func Start(cfg Config) *Keeper {
 	return k
 }
 
-// Stop interrupts a backup that is being written, and ends the looks at the store.
+// Stop interrupts a backup that is being written, and ends the polling.
 func (k *Keeper) Stop() {
 	k.stop()
 	k.done.Wait()
 }
 
-// Status returns the result of the last look.
+// Status returns the result of the last poll.
 func (k *Keeper) Status() Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	out := k.status
-	out.Overdue = time.Since(k.savedAt) > 2*(k.Interval+k.lookEvery())
+	out.Overdue = time.Since(k.savedAt) > 2*(k.Interval+k.pollInterval())
 	return out
 }
 
@@ -134,7 +135,7 @@ func (k *Keeper) HasAll() bool {
 	return equalsNewest || content.Applied().GetIndex() < k.unsavedFrom
 }
 
-func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
+func (k *Keeper) pollInterval() time.Duration { return min(k.Interval, pollIntervalMax) }
 
 func (k *Keeper) run(ctx context.Context) {
 	hurried := false
@@ -147,7 +148,7 @@ func (k *Keeper) run(ctx context.Context) {
 		if k.AfterRound != nil {
 			k.AfterRound()
 		}
-		hurried = k.rest(ctx, wait)
+		hurried = k.awaitNextRound(ctx, wait)
 	}
 }
 
@@ -163,8 +164,9 @@ func (k *Keeper) Hurry() {
 	}
 }
 
-// rest waits for the next round, and reports whether Hurry has asked for it. A backup of another writer ends the wait.
-func (k *Keeper) rest(ctx context.Context, wait time.Duration) (hurried bool) {
+// awaitNextRound waits for the next round, and reports whether Hurry has asked for it. A backup of another writer ends
+// the wait.
+func (k *Keeper) awaitNextRound(ctx context.Context, wait time.Duration) (hurried bool) {
 	next := time.After(wait)
 	for {
 		select {
@@ -185,24 +187,24 @@ func (k *Keeper) rest(ctx context.Context, wait time.Duration) (hurried bool) {
 	}
 }
 
-// round looks at the store, and writes a backup if one is due. It returns the time until the next round.
+// round polls the store, and writes a backup if one is due. It returns the time until the next round.
 func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, err error) {
 	defer func() { k.lastRound = time.Now().Round(0) }()
-	wait = k.lookEvery()
+	wait = k.pollInterval()
 	list := k.listForRound
 	if hurried {
 		list = k.listForDrain
 	}
-	v, err := k.lookThriftily(ctx, list)
+	v, err := k.pollUnlessIdle(ctx, list)
 	if err == nil {
-		err = k.disarmRestoreBefore(ctx, v.listing)
+		err = k.recordUnusedUndo(ctx, v.listing)
 	}
 	writes := k.Leads() || (hurried && k.Single)
 	if err != nil || !writes {
 		return wait, err
 	}
 	if isFirst := k.lastRound.IsZero(); isFirst && k.timeUntilDue(v) > 0 {
-		k.prunePile(ctx, v)
+		k.pruneLeftovers(ctx, v)
 	}
 	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
 		return wait, err
@@ -216,37 +218,37 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	return wait, k.writeCurrent(ctx, v, list)
 }
 
-// lookAndJudge compares the store with the state, and tells the lock and the status who owns the store. A node that is
+// pollOwnership calls poll, and records in the lock and the status who owns the store. A node that is
 // behind may not know the claim of its own leader, so it counts as displaced only after it has caught up.
-func (k *Keeper) lookAndJudge(ctx context.Context, list lister) (view, error) {
-	v, err := k.look(ctx, list)
+func (k *Keeper) pollOwnership(ctx context.Context, list lister) (view, error) {
+	v, err := k.poll(ctx, list)
 	if errors.Is(err, ErrOtherWriter) {
 		if k.CatchUp(ctx) != nil {
 			return v, err
 		}
-		v, err = k.look(ctx, list)
+		v, err = k.poll(ctx, list)
 	}
-	standing := unproven
+	ownership := unproven
 	switch {
 	case errors.Is(err, ErrOtherWriter):
-		standing = displaced
+		ownership = displaced
 	case err != nil:
 		return v, err
-	case len(v.files) == 0 || k.isOwnSeries(v):
-		standing = owner
+	case len(v.files) == 0 || k.hasOwnNewestBackup(v):
+		ownership = owner
 	}
-	k.Lock.setStanding(standing)
+	k.Lock.setOwnership(ownership)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.status.Displaced = standing == displaced
+	k.status.Displaced = ownership == displaced
 	return v, err
 }
 
-// A view is what a look has found.
+// A view is the result of a poll.
 type view struct {
 	listing
-	isNew   bool      // the listing was made for this look
-	at      time.Time // when the look began
+	isNew   bool      // the listing was made for this poll
+	at      time.Time // when the poll began
 	claimed []File    // the files that have a claim, newest first
 	claims  *store.BackupClaims
 	empty   bool // the state has nothing to save, or a restore is filling it
@@ -259,16 +261,16 @@ func (v *view) owns(f File) bool { return slices.Contains(v.claims.GetTickets(),
 // ownsNewest reports whether there is a file with a claim, and the newest such file is of this state.
 func (v *view) ownsNewest() bool { return len(v.claimed) > 0 && v.owns(v.claimed[0]) }
 
-// isOwnSeries reports whether the newest file is one that this state has claimed since it was last restored, and
+// hasOwnNewestBackup reports whether the newest file is one that this state has claimed since it was last restored, and
 // is neither set aside nor known to be damaged.
-func (k *Keeper) isOwnSeries(v view) bool {
+func (k *Keeper) hasOwnNewestBackup(v view) bool {
 	return v.ownsNewest() && !v.files[0].unclaimed && !v.files[0].SetAside && !v.claims.Inherited && v.files[0].Name != k.damaged
 }
 
-// look compares the store with the state. It fails if this scheduler must not write there.
-func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
+// poll lists the store, and compares it with the state. It fails if this scheduler must not write there.
+func (k *Keeper) poll(ctx context.Context, list lister) (v view, err error) {
 	began := time.Now()
-	if began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax { // the machine has slept
+	if began.Round(0).Sub(k.lastRound) > k.pollInterval()+pollIntervalMax { // the machine has slept
 		k.ownedSince = time.Time{}
 	}
 	if v, err = k.read(ctx, list); err != nil {
@@ -278,12 +280,12 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	v.at = began
 	k.noteFiles(v)
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
-	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
+	lapsedFrom, hasLapsed := k.Lock.lapsedSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
 		if k.wasDown && v.ownsNewest() { // a lock from before the newest backup or the restore belongs to a predecessor
 			err = k.checkNoSuccessor(v, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
-		} else if lockBroke {
-			err = k.checkNoSuccessor(v, brokenFrom)
+		} else if hasLapsed {
+			err = k.checkNoSuccessor(v, lapsedFrom)
 		}
 		if err != nil {
 			return v, err
@@ -297,7 +299,7 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	}
 	other := v.claimed[0]
 	k.writesFrom = time.Time{}
-	wasThereFirst := !lockBroke && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
+	wasThereFirst := !hasLapsed && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
 	if !wasThereFirst || v.claims == nil { // the other writer is not a copy of this scheduler
 		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
@@ -351,7 +353,7 @@ func (k *Keeper) readFiles(ctx context.Context, list lister) (v view, err error)
 // read lists the store, reads the claims, and finds out whether the newest file has all changes of the state.
 func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
 	v, err := k.readFiles(ctx, list)
-	if err != nil || !k.isOwnSeries(v) {
+	if err != nil || !k.hasOwnNewestBackup(v) {
 		return v, err
 	}
 	content := k.State.Snapshot()
@@ -361,21 +363,21 @@ func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
 	return v, err
 }
 
-// doubts reports whether this process has found a file damaged, or has written it and not read it back.
-func (k *Keeper) doubts(f File) bool {
+// isSuspect reports whether this process has found a file damaged, or has written it and not read it back.
+func (k *Keeper) isSuspect(f File) bool {
 	readBack, own := k.written[f.Name]
 	return f.Name == k.damaged || (own && !readBack)
 }
 
-// noteFiles updates the status from a look.
+// noteFiles updates the status from a poll.
 func (k *Keeper) noteFiles(v view) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.status.Newest = File{}
-	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.doubts(f) && !f.SetAside }); i >= 0 {
+	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.isSuspect(f) && !f.SetAside }); i >= 0 {
 		k.status.Newest = v.files[i]
 	}
-	isSaved := v.saved && !k.doubts(v.files[0])
+	isSaved := v.saved && !k.isSuspect(v.files[0])
 	if isSaved || v.empty {
 		k.savedAt = v.at
 	} else if newest := k.status.Newest.Time; newest.After(k.savedAt) && newest.Before(v.at) {
@@ -400,8 +402,8 @@ func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
 }
 
 // readBack verifies a file that is in the store, and remembers the result.
-func (k *Keeper) readBack(ctx context.Context, f File, pace func()) error {
-	err := verify(ctx, k.Store, f, pace)
+func (k *Keeper) readBack(ctx context.Context, f File, throttle func()) error {
+	err := verify(ctx, k.Store, f, throttle)
 	if IsDamage(err) {
 		k.damaged = f.Name
 	} else if err == nil {
@@ -414,13 +416,13 @@ func (k *Keeper) readBack(ctx context.Context, f File, pace func()) error {
 }
 
 // timeUntilDue returns how long the next backup has to wait. The first one, and the first after a restore or
-// another writer, does not wait: it tells others whose the store is.
+// another writer, does not wait: it shows other schedulers who owns the store.
 func (k *Keeper) timeUntilDue(v view) time.Duration {
-	if !k.isOwnSeries(v) {
+	if !k.hasOwnNewestBackup(v) {
 		return 0
 	}
 	age := time.Since(v.files[0].Time)
-	if age < -lookMax { // a clock was set back
+	if age < -pollIntervalMax { // a clock was set back
 		return 0
 	}
 	return k.Interval - age

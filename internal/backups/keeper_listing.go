@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A stop has seconds for its backups, however long a listing takes. It lists the store only to notice another writer,
-// and no other scheduler restores while this process holds the lock. So if a new listing takes too long, and the lock is
-// certainly held, the newest listing of the process takes its place.
+// A stop has only seconds for its backups, however long a listing takes. It lists the store only to notice another
+// writer, and no other scheduler restores while this process holds the lock. So if a new listing takes too long, and
+// the lock is certainly held, the stop uses the cached listing.
 
 const (
 	// drainListingWait is how long the backup of a drain waits for a new listing.
@@ -26,7 +26,7 @@ func (k *Keeper) inLogOrder(list lister) lister {
 	return func(ctx context.Context) (listing, bool, error) {
 		l, isNew, err := list(ctx)
 		if err == nil {
-			l.files, err = orderRivals(ctx, k.Store, l.files)
+			l.files, err = breakTies(ctx, k.Store, l.files)
 		}
 		return l, isNew, err
 	}
@@ -34,7 +34,7 @@ func (k *Keeper) inLogOrder(list lister) lister {
 
 // listAnew waits for a new listing. Unlike the other listers, it may run beside a round.
 func (k *Keeper) listAnew(ctx context.Context) (listing, bool, error) {
-	l, err := k.Lock.catalog.list(ctx, k.Store)
+	l, err := k.Lock.listCache.list(ctx, k.Store)
 	return l, true, err
 }
 
@@ -48,7 +48,7 @@ func (k *Keeper) listForDrain(ctx context.Context) (listing, bool, error) {
 	return k.listUntil(ctx, k.afterListingWait(drainListingWait))
 }
 
-// listForLast waits for a new listing for a quarter of the time that an upload and its check leave.
+// listForLast waits for a new listing for a quarter of the time that is not needed to upload and verify the backup.
 func (k *Keeper) listForLast(ctx context.Context) (listing, bool, error) {
 	spare := timeLeft(ctx) - 2*time.Duration(k.uploadTook.Load())
 	return k.listUntil(ctx, k.afterListingWait(max(spare/4, shortestListingWait)))
@@ -56,14 +56,14 @@ func (k *Keeper) listForLast(ctx context.Context) (listing, bool, error) {
 
 // afterListingWait returns a channel that fires after a wait. It fires early if a listing usually takes longer anyway.
 func (k *Keeper) afterListingWait(wait time.Duration) <-chan time.Time {
-	if k.Lock.catalog.pace() > wait {
+	if k.Lock.listCache.latency() > wait {
 		wait = shortestListingWait
 	}
 	return time.After(wait)
 }
 
-// listUntil waits for a new listing. Once timeUp has fired, it takes the remembered listing as soon as the lock allows
-// that. If timeUp is nil, a call of Hurry sets the time.
+// listUntil waits for a new listing. Once timeUp has fired, it returns the cached listing as soon as the lock is
+// certainly held. If timeUp is nil, a call of Hurry starts that timer.
 func (k *Keeper) listUntil(ctx context.Context, timeUp <-chan time.Time) (_ listing, isNew bool, _ error) {
 	var request sync.WaitGroup
 	defer request.Wait()
@@ -71,7 +71,7 @@ func (k *Keeper) listUntil(ctx context.Context, timeUp <-chan time.Time) (_ list
 	defer cancel()
 	result := make(chan listResult, 1)
 	request.Go(func() {
-		l, err := k.Lock.catalog.list(ctx, k.Store)
+		l, err := k.Lock.listCache.list(ctx, k.Store)
 		result <- listResult{l, err}
 	})
 	var hurry <-chan struct{}
@@ -91,7 +91,7 @@ func (k *Keeper) listUntil(ctx context.Context, timeUp <-chan time.Time) (_ list
 			timeUp = k.afterListingWait(drainListingWait)
 		case <-timeUp:
 			if k.Lock.isCertainlyHeld() {
-				return k.unlisted.applyTo(k.Lock.catalog.last()), false, nil
+				return k.unlisted.applyTo(k.Lock.listCache.last()), false, nil
 			}
 			timeUp = time.After(shortestListingWait) // a round of the lock may end before this listing
 		}

@@ -21,7 +21,7 @@ import (
 var errBoom = errors.New("boom")
 
 // A site is a state, a store for its backups, and a Keeper that writes every five minutes and keeps two. It
-// plays the scheduler and the store for that Keeper. A test acts between two looks, which come each minute.
+// plays the scheduler and the store for that Keeper. A test acts between two polls, which come each minute.
 type site struct {
 	*Keeper
 	t     *testing.T
@@ -92,7 +92,7 @@ func (s *site) newKeeper(leads func() bool) *Keeper {
 	})
 }
 
-// start starts the Keeper, and returns a second after its first look.
+// start starts the Keeper, and returns a second after its first poll.
 func (s *site) start() {
 	s.Keeper = s.newKeeper(func() bool { return !s.call(new(int)).follows })
 	time.Sleep(time.Second)
@@ -288,7 +288,7 @@ func TestKeeperReportsOverdueBackups(t *testing.T) {
 		for range 16 {
 			s.change()
 			time.Sleep(58*time.Second + time.Second/2)
-			s.change() // between the looks of the two
+			s.change() // between the polls of the two
 			time.Sleep(time.Second + time.Second/2)
 			wantOverdue("while backups work", false)
 		}
@@ -376,7 +376,7 @@ func TestKeeperReplacesABadFileOfItsPredecessor(t *testing.T) {
 			t.Errorf("the status has the error %v", err)
 		}
 		s.wait(1)
-		s.want("at the next look", "1 2 3*")
+		s.want("at the next poll", "1 2 3*")
 	})
 }
 
@@ -437,7 +437,7 @@ func TestKeeperWritesALastBackup(t *testing.T) {
 	})
 }
 
-// Only a writer that has had the store without a break takes another one for its copy.
+// Only a writer that has had the store without a break treats another writer as its copy.
 func TestKeeperYieldsTheStoreAfterABreak(t *testing.T) {
 	for name, interrupt := range map[string]func(s *site){
 		"it could not list the store": func(s *site) {
@@ -512,9 +512,9 @@ func TestKeeperRemovesNothingOfOthersSoonAfterARestore(t *testing.T) {
 }
 
 // Each process ends between its upload and the removal of older backups, and the next has nothing to write.
-func TestKeeperRemovesAPileAtItsStart(t *testing.T) {
+func TestKeeperRemovesLeftoversAtItsStart(t *testing.T) {
 	const kept = 2
-	for lives, want := range map[int]int{pileMax + kept - 1: pileMax + kept - 1, pileMax + kept: kept} {
+	for lives, want := range map[int]int{surplusMax + kept - 1: surplusMax + kept - 1, surplusMax + kept: kept} {
 		atSite(t, func(s *site) {
 			s.set(circumstances{deleteErr: errBoom})
 			for range lives {
@@ -545,7 +545,7 @@ func TestKeeperRemovesNothingUnlessItsFileIsTheNewest(t *testing.T) {
 	})
 }
 
-// A backup gives way to attempts that are about to start, but not for ever.
+// A backup pauses for attempts that are about to start, but not for ever.
 func TestKeeperOfABusyScheduler(t *testing.T) {
 	atSite(t, func(s *site) {
 		s.Stop()

@@ -56,7 +56,8 @@ func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duratio
 	if !hasAll && expected < left {
 		return 0
 	}
-	// The upload probably hangs if it has taken twice the usual time at the last moment for a new upload.
+	// lastMoment is the latest time at which a new upload can begin. If the running upload has taken twice the usual
+	// time by then, it probably hangs.
 	lastMoment := left - max(2*usual, left/4)
 	if usual > 0 && lastMoment >= 0 && elapsed+lastMoment > 2*usual {
 		return lastMoment
@@ -96,10 +97,11 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 	return err
 }
 
-// isWorthAnotherTry reports whether a last backup has failed in a way that may pass, and the next start may need it.
+// isWorthAnotherTry reports whether a last backup has failed with an error that may be transient, and the next start
+// may need it.
 func (k *Keeper) isWorthAnotherTry(err error, alone bool) bool {
-	mayPass := errors.As(err, new(storeError)) || IsDamage(err)
-	if !mayPass || !k.Vital || store.NeverUsed(k.State.Applied()) {
+	mayBeTransient := errors.As(err, new(storeError)) || IsDamage(err)
+	if !mayBeTransient || !k.StartNeedsBackup || store.NeverUsed(k.State.Applied()) {
 		return false
 	}
 	return !alone || !k.HasAll() // a node of a cluster can have more in its log than HasAll compares
@@ -146,7 +148,7 @@ func (v *view) addLoggedClaim(logged *store.Snapshot) error {
 
 // writeLast makes one try of the last backup.
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
-	v, err := k.look(ctx, k.inLogOrder(k.listForLast))
+	v, err := k.poll(ctx, k.inLogOrder(k.listForLast))
 	hasUnknownClaim := len(v.claimed) > 0 && !v.ownsNewest()
 	if errors.Is(err, ErrOtherWriter) && hasUnknownClaim && !alone { // the other writer may be this node's own cluster
 		return fmt.Errorf("%w, or the cluster has gone on without this node: %s %w", ErrOtherWriter, v.claimed[0].Name, errMayBeBehind)
@@ -154,12 +156,12 @@ func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	if err != nil {
 		return err
 	}
-	_ = k.disarmRestoreBefore(ctx, v.listing) // the backup matters more
-	if v.saved && k.doubts(v.files[0]) {      // the stop has interrupted the check of that file
+	_ = k.recordUnusedUndo(ctx, v.listing)  // the backup matters more
+	if v.saved && k.isSuspect(v.files[0]) { // the stop has interrupted the verification of that file
 		if err := k.readBack(ctx, v.files[0], func() {}); err != nil && !IsDamage(err) {
 			return err
 		}
-		v.saved = !k.doubts(v.files[0])
+		v.saved = !k.isSuspect(v.files[0])
 		k.noteFiles(v)
 	}
 	content := k.WholeLog(ctx)
@@ -229,7 +231,7 @@ func (k *Keeper) wouldBeNewest(ctx context.Context, v view, f File, upTo *store.
 		return true, nil
 	}
 	newest := v.files[0]
-	if !f.rivals(newest) {
+	if !f.hasSameRank(newest) {
 		return compareFiles(f, newest) < 0, nil
 	}
 	theirs, err := positionOf(ctx, k.Store, newest)

@@ -66,7 +66,7 @@ func TestLastBackupsOfOneClaimAreOrderedByTerm(t *testing.T) {
 	})
 }
 
-func TestLastBackupIgnoresADamagedRival(t *testing.T) {
+func TestLastBackupIgnoresADamagedFileOfItsRank(t *testing.T) {
 	atSite(t, func(s *site) {
 		s.work(1)
 		s.Stop()

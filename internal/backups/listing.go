@@ -13,21 +13,21 @@ import (
 )
 
 // A listing takes longer with each file in the store, and shows no progress meanwhile. So a long listing is no failure,
-// and a process remembers its newest listing for a stop, which cannot wait for another.
+// and a process caches its newest listing for a stop, which cannot wait for another.
 
-// listingLimit is how long a listing may take in a store whose pace is unknown. At 1,000 names in 200 ms, that is enough
-// for three million files.
+// listingLimit is how long a listing may take in a store whose latency is unknown. At 1,000 names in 200 ms, that is
+// enough for three million files.
 const listingLimit = 10 * time.Minute
 
-// A listing is what the names in a store say. Goroutines share it, so nobody changes it.
+// A listing has the parsed names of the files in a store. Goroutines share it, so nobody changes it.
 type listing struct {
 	began      time.Time
 	hasStalled bool // it took so much longer than usual that the store may have hung
 	locks      lockFiles
-	files      []File // newest first; without orderRivals, the order within a claim can be wrong
+	files      []File // newest first; without breakTies, the order within a claim can be wrong
 	undos      []undo
 
-	number uint64 // orders the listings of a catalog by their beginning
+	number uint64 // orders the listings of a listCache by their beginning
 	digest uint64 // of the names of all files but the locks
 }
 
@@ -39,8 +39,8 @@ func (l listing) newestBackup() string {
 	return l.files[0].Name
 }
 
-// hasAllLastBackups reports whether the listing has the last backup of each stop that it shows. A listing in
-// pages can miss a backup that was written meanwhile.
+// hasAllLastBackups reports whether the listing has the last backup of each stop that it shows. A paginated listing can
+// miss a backup that was written meanwhile.
 func (l listing) hasAllLastBackups() bool {
 	var newest backupMark
 	for _, f := range l.files {
@@ -60,45 +60,45 @@ func (l listing) hasAllLastBackups() bool {
 	return true
 }
 
-// A catalog lists a store, and remembers the newest listing and the pace. It is safe for concurrent use.
-type catalog struct {
+// A listCache lists a store, and keeps the newest listing and the latency. It is safe for concurrent use.
+type listCache struct {
 	begun atomic.Uint64 // how many listings
 
-	mu        sync.Mutex
-	newest    listing
-	usual     time.Duration // how long a listing takes; it rises at once, and falls by halves
-	knowsPace bool          // a listing has succeeded, and none has reached its limit since
+	mu           sync.Mutex
+	newest       listing
+	usual        time.Duration // how long a listing takes; it rises at once, and falls by halves
+	knowsLatency bool          // a listing has succeeded, and none has reached its limit since
 }
 
 // last returns the newest listing that has succeeded.
-func (c *catalog) last() listing {
+func (c *listCache) last() listing {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.newest
 }
 
-// pace returns how long a listing usually takes, or 0 before the first.
-func (c *catalog) pace() time.Duration {
+// latency returns how long a listing usually takes, or 0 before the first.
+func (c *listCache) latency() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.usual
 }
 
-// hasPace reports whether pace tells how long the next listing should take.
-func (c *catalog) hasPace() bool {
+// hasLatency reports whether latency tells how long the next listing should take.
+func (c *listCache) hasLatency() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.knowsPace
+	return c.knowsLatency
 }
 
-// patience returns after how long a listing may hang.
-func (c *catalog) patience() time.Duration { return max(lockRound, 2*c.pace()) }
+// hedgeDelay returns after how long a listing is suspected to hang, so that a second request is sent.
+func (c *listCache) hedgeDelay() time.Duration { return max(lockRound, 2*c.latency()) }
 
 // limit returns after how long a listing fails.
-func (c *catalog) limit() time.Duration {
+func (c *listCache) limit() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.knowsPace {
+	if c.knowsLatency {
 		return max(stallLimit, 4*c.usual)
 	}
 	return max(listingLimit, 4*c.usual)
@@ -110,14 +110,14 @@ type listResult struct {
 	err error
 }
 
-// list lists a store. A connection that hangs looks like a long listing, and must not cost the lock. So list sends
-// further requests at doubling intervals, lets the earlier requests go on, and takes the first answer.
-func (c *catalog) list(ctx context.Context, s backup.Store) (listing, error) {
-	return c.listRepeating(ctx, s, c.patience())
+// list lists a store. A connection that hangs looks like a long listing, and must not cost the lock. So list hedges: it
+// sends further requests at doubling intervals, lets the earlier requests go on, and takes the first answer.
+func (c *listCache) list(ctx context.Context, s backup.Store) (listing, error) {
+	return c.listHedged(ctx, s, c.hedgeDelay())
 }
 
-// listRepeating is list with a given time until the second request.
-func (c *catalog) listRepeating(ctx context.Context, s backup.Store, patience time.Duration) (listing, error) {
+// listHedged is list with a given time until the second request.
+func (c *listCache) listHedged(ctx context.Context, s backup.Store, delay time.Duration) (listing, error) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -126,8 +126,8 @@ func (c *catalog) listRepeating(ctx context.Context, s backup.Store, patience ti
 	for n := 0; ; n++ {
 		requests.Go(func() {
 			l, err := c.listOnce(ctx, s)
-			if err != nil && n > 0 && !c.hasPace() {
-				return // the first request may be sound, in a store that allows only one at a time
+			if err != nil && n > 0 && !c.hasLatency() {
+				return // the first request may still succeed, in a store that allows only one at a time
 			}
 			select {
 			case first <- listResult{l, err}:
@@ -137,7 +137,7 @@ func (c *catalog) listRepeating(ctx context.Context, s backup.Store, patience ti
 		select {
 		case r := <-first:
 			return r.listing, r.err
-		case <-time.After(patience << n):
+		case <-time.After(delay << n):
 		}
 	}
 }
@@ -145,11 +145,11 @@ func (c *catalog) listRepeating(ctx context.Context, s backup.Store, patience ti
 var errListingTooLong = errors.New("the store hangs, or has too many files")
 
 // listOnce lists a store with one request, and remembers the result.
-func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error) {
+func (c *listCache) listOnce(ctx context.Context, s backup.Store) (listing, error) {
 	l := listing{began: time.Now(), number: c.begun.Add(1)}
 	limit := c.limit()
-	hadPace := c.hasPace()
-	lateFrom := max(c.patience(), lockSilence-lockRound)
+	hadLatency := c.hasLatency()
+	lateFrom := max(c.hedgeDelay(), lockSilence-lockRound)
 	tooLong := fmt.Errorf("no progress for %v: %w", limit, errListingTooLong)
 	err := callWithin(ctx, limit, tooLong, func(ctx context.Context, _ func()) error {
 		names, err := s.List(ctx)
@@ -161,22 +161,23 @@ func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if errors.Is(err, errListingTooLong) {
-		c.knowsPace = false
+		c.knowsLatency = false
 	}
 	if err != nil { // the call may go on, and write to l
 		return listing{}, fmt.Errorf("listing the backups: %w", err)
 	}
 	took := time.Since(l.began)
-	l.hasStalled = hadPace && took >= lateFrom
+	l.hasStalled = hadLatency && took >= lateFrom
 	c.usual = max(took, c.usual/2)
-	c.knowsPace = true
+	c.knowsLatency = true
 	if l.number > c.newest.number {
 		c.newest = l
 	}
 	return l, nil
 }
 
-// parse fills a listing from the names in a store. Mostly only locks have changed, and it keeps the earlier backups.
+// parse fills a listing from the names in a store. Usually only lock files have changed, and it then reuses the parsed
+// backups of the earlier listing.
 func (l *listing) parse(names []string, earlier listing) {
 	l.locks = parseLockNames(names)
 	for _, name := range names {

@@ -42,7 +42,7 @@ func TestChoiceListsAgainIfAnotherSchedulerHasJustClosed(t *testing.T) {
 	withLocks(t, func(s *site) {
 		steps := make(chan func(), 2)
 		steps <- func() {
-			s.locked(func() { s.files[successor(nil, holder{1, 1}, lockClosed).name] = nil })
+			s.locked(func() { s.files[nextLockFile(nil, holder{1, 1}, lockClosed).name] = nil })
 		}
 		steps <- func() { s.otherWrites(time.Now()) }
 		close(steps)
@@ -91,10 +91,10 @@ func TestRememberedListingGetsOwnChanges(t *testing.T) {
 	for number := range uint64(3) {
 		f = append(f, File{number: number}.named())
 	}
-	remembered := listing{files: []File{f[1], f[0]}}
-	got := ownChanges{stored: f[1:], removed: f[:1]}.applyTo(remembered)
-	if !slices.Equal(got.files, []File{f[2], f[1]}) || !slices.Equal(remembered.files, []File{f[1], f[0]}) {
-		t.Errorf("got %v from %v", got.files, remembered.files)
+	cached := listing{files: []File{f[1], f[0]}}
+	got := ownChanges{stored: f[1:], removed: f[:1]}.applyTo(cached)
+	if !slices.Equal(got.files, []File{f[2], f[1]}) || !slices.Equal(cached.files, []File{f[1], f[0]}) {
+		t.Errorf("got %v from %v", got.files, cached.files)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestStartWithTimeForOneListing(t *testing.T) {
 		"the first is incomplete": {limit: 50 * time.Second, takes: 42 * time.Second, lacksLast: true},
 	} {
 		withLocks(t, func(s *site) {
-			closed := successor(nil, holder{1, 1}, lockClosed)
+			closed := nextLockFile(nil, holder{1, 1}, lockClosed)
 			closed.saved = s.otherWrites(time.Now()).mark()
 			if c.unsaved {
 				closed.kind = lockUnsaved

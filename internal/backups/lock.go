@@ -15,18 +15,21 @@ import (
 	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
-// Each process that may write backups has a lock file in the store, until it has written its last backup. A scheduler that
-// is about to restore asks the holders to renew their files. It waits until each file is gone, or its holder stays silent.
+// Each process that may write backups has a lock file in the store, until it has written its last backup. That process
+// is a holder. A scheduler that is about to restore writes a probe: a lock file of the kind lockAsking. A live holder
+// answers by renewing its own file. The scheduler waits until each holder has released the lock, or has been silent for
+// lockSilence.
 //
-// The leader also renews its file in each round, so that the file's age shows a crash to a process that cannot wait. Followers
-// mostly renew when asked, which spares requests. So does the leader if the store refuses deletes, or files would pile up.
+// The leader also renews its file in each round, so that the file's age shows a crash to a process that cannot wait.
+// Followers mostly renew only after a probe, which saves requests. So does the leader if the store refuses deletes,
+// because its old files would accumulate.
 
 const (
 	// lockRound is how often a holder lists the store, and lockRetry how soon it does so again after a failure.
 	lockRound, lockRetry = 10 * time.Second, 2 * time.Second
-	// lockSilence is how long a holder has to answer. It may miss one round, unless it is idle.
+	// lockSilence is how long a holder has to answer a probe. It may miss one round, unless it is idle.
 	lockSilence = 25 * time.Second
-	// lockRefresh is how often a holder renews its file if nobody asks.
+	// lockRefresh is how often a holder renews its file without a probe.
 	lockRefresh = 10 * time.Minute
 	// lockAbandoned is the age from which a file certainly belongs to a dead process, even if clocks differ by minutes.
 	lockAbandoned = 3 * lockRefresh
@@ -45,9 +48,9 @@ type LockConfig struct {
 // Lock is the lock of one process on a store.
 type Lock struct {
 	LockConfig
-	newest  chan string // has the name of the newest backup when that has changed
-	catalog catalog
-	idle    atomic.Bool // the Keeper has had nothing to save for idleAfter
+	newest    chan string // has the name of the newest backup when that has changed
+	listCache listCache
+	idle      atomic.Bool // the Keeper has had nothing to save for idleAfter
 
 	stop, endListing, interrupt context.CancelFunc // nil before Hold
 	done                        sync.WaitGroup
@@ -55,33 +58,33 @@ type Lock struct {
 	dead                        map[string]bool // the files of others that were not renewed during the wait; set before Hold
 
 	// One goroutine at a time uses these.
-	own        []lockFile      // the files of this node that may be in the store, oldest first
-	current    lockFile        // the last file that this process has stored
-	answered   map[string]bool // the questions that current answers
-	askedAt    time.Time       // when a round last found a new question
-	silence    silence         // of the other holders, for the next file
-	keepsFiles bool            // the last delete has failed
-	seen       lockFiles       // at the last look
-	listedAt   time.Time       // when that began
-	seenNewest string          // the last name that was sent to newest
-	patience   time.Duration   // how long a Put or Delete may take
-	slowest    time.Duration   // the longest time that a Put or Delete has taken
-	lastPut    time.Duration   // the time that the last Put has taken
-	hasRested  bool            // after an idle round, little of lockSilence is left for a request that hangs
-	failing    logonce.Condition
+	own              []lockFile      // the files of this node that may be in the store, oldest first
+	current          lockFile        // the last file that this process has stored
+	answered         map[string]bool // the probes that current answers
+	probeSeenAt      time.Time       // when a round last found a new probe
+	silence          silence         // of the other holders; the next file records it
+	deleteFailed     bool            // the last delete has failed
+	seen             lockFiles       // in the last listing
+	listedAt         time.Time       // when that listing began
+	seenNewest       string          // the last name that was sent to newest
+	timeout          time.Duration   // how long a Put or Delete may take
+	slowest          time.Duration   // the longest time that a Put or Delete has taken
+	lastPut          time.Duration   // the time that the last Put has taken
+	followsIdleRound bool            // then a request that hangs has little of lockSilence left
+	failing          logonce.Condition
 
-	mu        sync.Mutex
-	standing  standing
-	confirmed time.Time // the end of the last round that has succeeded, by the wall clock
-	lastBreak span      // the last period in which another scheduler may have taken this process for dead
-	hasRival  bool
-	saved     backupMark // of the backup that has all changes at the end
+	mu             sync.Mutex
+	ownership      ownership
+	confirmed      time.Time // the end of the last round that has succeeded, by the wall clock
+	lastLapse      span      // the last period in which another scheduler may have presumed this process dead
+	hasOtherHolder bool
+	saved          backupMark // of the backup that has all changes at the end
 }
 
 // NewLock returns a Lock that is not held.
 func NewLock(cfg LockConfig) *Lock {
 	return &Lock{
-		LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, patience: lockRound, failing: logonce.Condition{Patience: lockSilence},
+		LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, timeout: lockRound, failing: logonce.Condition{Patience: lockSilence},
 	}
 }
 
@@ -108,7 +111,7 @@ func (l *Lock) Hold() {
 			began := time.Now()
 			err := l.round(calls, listings)
 			length := l.roundLength()
-			l.hasRested = err == nil && length > lockRound
+			l.followsIdleRound = err == nil && length > lockRound
 			next := time.After(length - time.Since(began))
 			if err != nil && rounds.Err() == nil {
 				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err,
@@ -141,7 +144,7 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	defer cancel()
 	if l.stop != nil {
 		l.stop()
-		if l.catalog.pace() > limit/2 {
+		if l.listCache.latency() > limit/2 {
 			l.endListing()
 		}
 		// A renewal gets time to end, because an interrupted Put may still arrive, and would then hold the lock again.
@@ -151,7 +154,7 @@ func (l *Lock) Release(limit time.Duration, end End) {
 		l.interrupt()
 	}
 	if !slices.ContainsFunc(l.own, lockFile.holds) {
-		return // questions stay, so that the next start can tell how long they have had no answer
+		return // probes stay, so that the next start can tell how long they have been unanswered
 	}
 	var err error
 	switch {
@@ -159,7 +162,7 @@ func (l *Lock) Release(limit time.Duration, end End) {
 		err = l.put(ctx, lockUnsaved)
 	case end == Saved:
 		err = l.leaveOnly(ctx, lockClosed, limit*2/3)
-	case l.silence.files != 0 && l.currentStanding() == unproven: // the next start need not wait for the same holders again
+	case l.silence.files != 0 && l.currentOwnership() == unproven: // the next start need not wait for the same holders again
 		err = l.leaveOnly(ctx, lockAsking, limit*2/3)
 	default:
 		err = l.drop(ctx)
@@ -184,18 +187,19 @@ func (l *Lock) leaveOnly(ctx context.Context, kind lockKind, limit time.Duration
 	return nil
 }
 
-// request makes one Put or Delete. It gives up soon, so that a connection that hangs does not cost the lock. Its limit
-// doubles after each timeout, so that a slow store works, and falls to twice the slowest request after a success.
+// request makes one Put or Delete. It gives up soon, so that a connection that hangs does not cost the lock. Its
+// timeout doubles each time it expires, so that a slow store works, and falls to twice the slowest request after a
+// success.
 func (l *Lock) request(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, l.patience)
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	began := time.Now()
 	err := do(ctx)
 	if took := time.Since(began); err == nil {
 		l.slowest = max(l.slowest, took)
-		l.patience = min(max(lockRound, 2*l.slowest), l.patience)
-	} else if took >= l.patience {
-		l.patience = min(2*l.patience, stallLimit)
+		l.timeout = min(max(lockRound, 2*l.slowest), l.timeout)
+	} else if took >= l.timeout {
+		l.timeout = min(2*l.timeout, stallLimit)
 	}
 	return err
 }
@@ -211,19 +215,19 @@ func (l *Lock) round(ctx, listCtx context.Context) error {
 		return err
 	}
 	all := listed.locks
-	rivals := all.rivals(l.holder(), listed.began)
+	live := all.liveLocks(l.holder(), listed.began)
 	l.mu.Lock()
-	standing := l.standing
-	l.hasRival = len(rivals) > 0
+	ownership := l.ownership
+	l.hasOtherHolder = len(live) > 0
 	l.mu.Unlock()
-	if standing == displaced {
+	if ownership == displaced {
 		return l.drop(ctx)
 	}
-	isAsked := slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
-	if isAsked {
-		l.askedAt = time.Now()
+	isProbed := slices.ContainsFunc(all.probes(), func(q lockFile) bool { return !l.answered[q.name] })
+	if isProbed {
+		l.probeSeenAt = time.Now()
 	}
-	if isAsked || l.mustRenew(all) {
+	if isProbed || l.mustRenew(all) {
 		if err := l.renew(ctx, all); err != nil {
 			return err
 		}
@@ -235,7 +239,7 @@ func (l *Lock) round(ctx, listCtx context.Context) error {
 
 // list lists the store, and tells the Keeper if there is another newest backup.
 func (l *Lock) list(ctx context.Context) (listing, error) {
-	listed, err := l.catalog.listRepeating(ctx, l.Store, l.listingPatience())
+	listed, err := l.listCache.listHedged(ctx, l.Store, l.hedgeDelay())
 	if err != nil {
 		return listing{}, err
 	}
@@ -256,13 +260,13 @@ func (l *Lock) list(ctx context.Context) (listing, error) {
 
 // wantedKind returns the kind of file by which this process holds the lock now.
 func (l *Lock) wantedKind() lockKind {
-	if l.Leads() && !l.keepsFiles {
+	if l.Leads() && !l.deleteFailed {
 		return lockRenewed
 	}
 	return lockHeld
 }
 
-// mustRenew reports whether this process needs a new lock file even if nobody asks.
+// mustRenew reports whether this process needs a new lock file even without a probe.
 func (l *Lock) mustRenew(all lockFiles) bool {
 	maxAge := lockRefresh
 	if l.current.kind == lockRenewed {
@@ -273,15 +277,15 @@ func (l *Lock) mustRenew(all lockFiles) bool {
 	return isOld || isWrong
 }
 
-// renew replaces the files of this node with a new file that holds the lock. That answers all questions so far.
+// renew replaces the files of this node with a new file that holds the lock. That answers all probes so far.
 func (l *Lock) renew(ctx context.Context, all lockFiles) error {
-	if isStored := l.hasRested && l.putQuickly(ctx, l.wantedKind()); !isStored {
+	if isStored := l.followsIdleRound && l.putQuickly(ctx, l.wantedKind()); !isStored {
 		if err := l.put(ctx, l.wantedKind()); err != nil {
 			return err
 		}
 	}
 	l.answered = map[string]bool{}
-	for _, q := range all.questions() {
+	for _, q := range all.probes() {
 		l.answered[q.name] = true
 	}
 	l.removeOlder(ctx)
@@ -296,7 +300,7 @@ func (l *Lock) removeOlder(ctx context.Context) {
 
 // put adds a file of this node.
 func (l *Lock) put(ctx context.Context, kind lockKind) error {
-	f := successor(l.own, l.holder(), kind)
+	f := nextLockFile(l.own, l.holder(), kind)
 	f.saved = l.silence.mark()
 	if kind == lockClosed {
 		f.saved = l.savedIn()
@@ -309,7 +313,7 @@ func (l *Lock) put(ctx context.Context, kind lockKind) error {
 		l.lastPut = time.Since(began)
 		l.current = f
 	} else if ctx.Err() == nil {
-		l.own = l.own[:len(l.own)-1] // or own would grow throughout an outage; the next listing shows a stored file
+		l.own = l.own[:len(l.own)-1] // keeps own small during an outage; if the file was stored, the next listing shows it
 	}
 	return err
 }
@@ -318,8 +322,8 @@ func (l *Lock) store(ctx context.Context, f lockFile) error {
 	return l.request(ctx, func(ctx context.Context) error { return putEmpty(ctx, l.Store, f.name) })
 }
 
-// successor returns a new file of a holder, with a higher number than all given files.
-func successor(files []lockFile, h holder, kind lockKind) lockFile {
+// nextLockFile returns a new file of a holder, with a higher number than all given files.
+func nextLockFile(files []lockFile, h holder, kind lockKind) lockFile {
 	next := lockFile{holder: h, time: time.Now(), nonce: rand.Uint32(), kind: kind}
 	for _, f := range files {
 		next.number = max(next.number, f.number)
@@ -332,8 +336,8 @@ func successor(files []lockFile, h holder, kind lockKind) lockFile {
 func (l *Lock) remove(ctx context.Context, files []lockFile) (left []lockFile) {
 	for i, f := range files {
 		err := l.request(ctx, func(ctx context.Context) error { return remove(ctx, l.Store, f.name) })
-		l.keepsFiles = err != nil
-		if l.keepsFiles {
+		l.deleteFailed = err != nil
+		if l.deleteFailed {
 			return files[i:]
 		}
 	}
@@ -356,7 +360,7 @@ func (l *Lock) drop(ctx context.Context) error {
 // It does nothing before this scheduler's first backup: until then, the files tell a restore whether the newest backup
 // is complete.
 func (l *Lock) clearOthers(ctx context.Context) {
-	if l.currentStanding() != owner {
+	if l.currentOwnership() != owner {
 		return
 	}
 	self := l.holder()
@@ -368,11 +372,11 @@ func (l *Lock) clearOthers(ctx context.Context) {
 		if h == self || !hasEnded {
 			continue
 		}
-		if !l.keepsFiles {
+		if !l.deleteFailed {
 			files = l.remove(ctx, files)
 		}
 		if len(files) > 0 && (f.holds() || f.kind == lockUnsaved) {
-			_ = l.store(ctx, successor(files, h, lockFree)) // the next round tries again
+			_ = l.store(ctx, nextLockFile(files, h, lockFree)) // the next round tries again
 		}
 	}
 }

@@ -36,8 +36,8 @@ type lockKind string
 
 const (
 	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file in each round
-	lockHeld    lockKind = "held"    // it may write backups, and renews this file if somebody asks
-	lockAsking  lockKind = "asking"  // it waits, and asks all holders to show that they are alive
+	lockHeld    lockKind = "held"    // it may write backups, and renews this file after a probe
+	lockAsking  lockKind = "asking"  // a probe: it waits for the lock, and asks all holders to renew their files
 	lockClosed  lockKind = "closed"  // it is closed, and a backup has all its changes
 	lockUnsaved lockKind = "unsaved" // it is closed, with changes that no backup has
 	lockFree    lockKind = "free"    // it holds no lock, in a store that refuses deletes
@@ -49,7 +49,7 @@ var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockClosed, lockUn
 func (f lockFile) holds() bool { return f.kind == lockRenewed || f.kind == lockHeld }
 
 // named returns f with a name that encodes its other fields. A holder's new file sorts after the file that it replaces,
-// so a listing in pages cannot miss both.
+// so a paginated listing cannot miss both.
 func (f lockFile) named() lockFile {
 	f.time = f.time.UTC().Truncate(time.Second)
 	f.name = fmt.Sprintf("chronos-lock-%x-%x-%010d-%s-%x-%d-%d-%s.lock",
@@ -105,8 +105,8 @@ func (all lockFiles) newest(h holder) lockFile {
 	return lockFile{}
 }
 
-// rivals returns the locks of other schedulers whose age at a time did not show a crash.
-func (all lockFiles) rivals(self holder, at time.Time) []lockFile {
+// liveLocks returns the locks of other schedulers, except those whose holder had missed its renewal at a time.
+func (all lockFiles) liveLocks(self holder, at time.Time) []lockFile {
 	missedRenewal := func(f lockFile) bool { return f.kind == lockRenewed && at.Sub(f.time) >= lockSilence }
 	return slices.DeleteFunc(all.heldByOthers(self), missedRenewal)
 }
@@ -132,8 +132,8 @@ func (all lockFiles) heldByOthers(self holder) (held []lockFile) {
 	return held
 }
 
-// questions returns all files of the kind lockAsking.
-func (all lockFiles) questions() (out []lockFile) {
+// probes returns all files of the kind lockAsking.
+func (all lockFiles) probes() (out []lockFile) {
 	for _, files := range all {
 		for _, f := range files {
 			if f.kind == lockAsking {

@@ -4,14 +4,14 @@ import (
 	"time"
 )
 
-// A program or its platform may end each start before the holders have been silent for lockSilence. So each
-// file of a start says for how long they have been silent so far, and the next start counts on from there. The
-// pause between two starts does not count, because the store may have failed then. A holder that answers has a
-// new file, to which the earlier silence does not apply.
+// A program or its platform may end each start before the holders have been silent for lockSilence. So each lock file
+// that a start writes records how long they have been silent so far, and the next start continues that count. The pause
+// between two starts does not count, because the store may have failed then. A holder that answers has a new file, to
+// which the earlier silence does not apply.
 
-// A silence says for how long some holders have left a question without an answer.
+// A silence says for how long some holders have left a probe unanswered.
 type silence struct {
-	files  uint64 // the digest of their newest files; 0 in the question of an older release
+	files  uint64 // the digest of their newest files; 0 in the probe of an older release
 	length time.Duration
 }
 
@@ -43,12 +43,12 @@ func (w *Wait) silenceOf(holders []lockFile) silence {
 	}
 	s := silence{files: digestOf(holders), length: lockAbandoned}
 	for _, f := range holders {
-		asked, wasAsked := w.asked[f.name]
-		if !wasAsked {
+		since, wasProbed := w.silentSince[f.name]
+		if !wasProbed {
 			s.length = 0
 			break
 		}
-		s.length = min(s.length, time.Since(asked))
+		s.length = min(s.length, time.Since(since))
 	}
 	return s
 }
@@ -66,25 +66,26 @@ func (w *Wait) earlierSilence(all lockFiles) (length time.Duration) {
 	return length
 }
 
-// acceptFullSilence spares this start its own question if earlier starts have already waited long enough.
-func (w *Wait) acceptFullSilence(all lockFiles) {
+// inheritSilence takes over the silence that earlier starts have recorded, if it has reached the limit. This start then
+// needs no probe of its own.
+func (w *Wait) inheritSilence(all lockFiles) {
 	earlier := w.earlierSilence(all)
 	if earlier < w.silenceLimit() {
 		return
 	}
 	for _, f := range all.heldByOthers(w.lock.holder()) {
-		w.asked[f.name] = time.Now().Add(-earlier)
+		w.silentSince[f.name] = time.Now().Add(-earlier)
 	}
 }
 
-// lingers reports whether this start goes on asking although the holders have been silent long enough.
+// extendsWait reports whether this start keeps probing although the holders have been silent long enough.
 //
 // A platform may kill each start after its wait, in the middle of its restore. Each then leaves a new lock, for which
-// the next start has to wait, too. So when the locks of dead schedulers pile up, a start waits longer. If it is
-// killed before it takes the lock, the next start need not wait at all, and has all its time for the restore.
-// Only every second start lingers, because the longer wait may itself be what leaves the restore too little time.
-func (w *Wait) lingers(holders []lockFile) bool {
-	if w.askedAt.IsZero() {
+// the next start has to wait, too. So when the locks of dead schedulers accumulate, a start waits longer. If it is
+// killed before it takes the lock, the next start need not wait at all, and has all its time for the restore. Only
+// every second start extends its wait, because the longer wait may itself be what leaves the restore too little time.
+func (w *Wait) extendsWait(holders []lockFile) bool {
+	if w.probedAt.IsZero() {
 		return false
 	}
 	schedulers := map[uint64]bool{}
@@ -92,6 +93,6 @@ func (w *Wait) lingers(holders []lockFile) bool {
 		schedulers[f.scheduler] = true
 	}
 	failedStarts := len(schedulers) - 1
-	isItsTurn := failedStarts > 0 && failedStarts%2 == 0
-	return isItsTurn && w.silenceOf(holders).length < time.Duration(failedStarts)*w.silenceLimit()
+	extends := failedStarts > 0 && failedStarts%2 == 0
+	return extends && w.silenceOf(holders).length < time.Duration(failedStarts)*w.silenceLimit()
 }

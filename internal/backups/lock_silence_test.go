@@ -99,13 +99,13 @@ func TestShortStartsLeaveALiveHolderItsLock(t *testing.T) {
 	}
 }
 
-// The holder has had no round since the first question, which looks five minutes old.
-func TestShortStartDoubtsTheAgeOfAQuestion(t *testing.T) {
+// The holder has had no round since the first probe, which looks five minutes old.
+func TestShortStartDistrustsTheAgeOfAProbe(t *testing.T) {
 	for _, second := range []shortStart{{limit: 5 * time.Second}, {limit: 20 * time.Second}} {
 		withLocks(t, func(s *site) {
 			s.hold("old/a")
 			shortStart{limit: time.Second}.try(s, 0)
-			for _, q := range s.lockFiles().questions() {
+			for _, q := range s.lockFiles().probes() {
 				q.time = q.time.Add(-5 * time.Minute)
 				s.locked(func() { s.files[q.named().name] = nil })
 			}
@@ -153,8 +153,9 @@ func TestPauseBetweenStartsIsNoSilence(t *testing.T) {
 	})
 }
 
-// The platform allows the usual wait and the restore, but kills a start that lingers after it has taken the lock.
-func TestLingeringKeepsNoServiceDown(t *testing.T) {
+// The platform allows the usual wait and the restore, but kills a start with an extended wait after it has taken the
+// lock.
+func TestExtendedWaitKeepsNoServiceDown(t *testing.T) {
 	withLocks(t, func(s *site) {
 		for _, dead := range []string{"first/a", "second/a", "third/a"} {
 			s.leave(dead, lockRenewed, 0)

@@ -42,7 +42,7 @@ func (s *site) hold(name string) *Lock {
 func (s *site) leave(name string, kind lockKind, age time.Duration) {
 	scheduler, node, _ := strings.Cut(name, "/")
 	h := holder{hash(scheduler), hash(node)}
-	f := successor(s.lockFiles()[h], h, kind)
+	f := nextLockFile(s.lockFiles()[h], h, kind)
 	f.time = f.time.Add(-age)
 	s.locked(func() { s.files[f.named().name] = nil })
 }
@@ -92,7 +92,7 @@ func TestLockIsRenewedByTheLeaderAndOnRequest(t *testing.T) {
 		s.wantLocks("as a follower", "old/a", "5held")
 		s.leave("new/a", lockAsking, 0)
 		time.Sleep(3 * lockRound)
-		s.wantLocks("after a question", "old/a", "6held")
+		s.wantLocks("after a probe", "old/a", "6held")
 		time.Sleep(lockRefresh)
 		s.wantLocks("after a long time", "old/a", "7held")
 		s.locked(func() { clear(s.files) })
@@ -107,11 +107,11 @@ func TestLockInAStoreWithoutDeletes(t *testing.T) {
 		l := s.hold("old/a")
 		time.Sleep(5 * time.Minute)
 		s.wantLocks("once it has noticed", "old/a", "1renewed 2renewed 3held")
-		l.setStanding(displaced)
+		l.setOwnership(displaced)
 		time.Sleep(time.Minute)
 		s.wantLocks("while it is displaced", "old/a", "1renewed 2renewed 3held 4free")
 		s.set(circumstances{})
-		l.setStanding(owner)
+		l.setOwnership(owner)
 		time.Sleep(2 * lockRound)
 		s.wantLocks("when both have ended", "old/a", "6renewed")
 	})
@@ -126,19 +126,19 @@ func TestLockOutlastsFailures(t *testing.T) {
 		s.set(circumstances{})
 		time.Sleep(lockRetry)
 		s.wantLocks("after a short failure", "old/a", "2renewed")
-		if _, broken := l.brokenSince(began); broken {
-			t.Error("a short failure has broken the lock")
+		if _, lapsed := l.lapsedSince(began); lapsed {
+			t.Error("the lock has lapsed after a short failure")
 		}
 		s.set(circumstances{listErr: errBoom})
 		time.Sleep(time.Minute)
-		during, _ := l.brokenSince(time.Now())
+		during, _ := l.lapsedSince(time.Now())
 		s.set(circumstances{})
 		time.Sleep(time.Minute)
-		if from, broken := l.brokenSince(began); !broken || from != during || from.Sub(began) > 25*time.Second {
-			t.Errorf("after a long failure: broken is %t, from %v", broken, from)
+		if from, lapsed := l.lapsedSince(began); !lapsed || from != during || from.Sub(began) > 25*time.Second {
+			t.Errorf("after a long failure: lapsed is %t, from %v", lapsed, from)
 		}
-		if _, broken := l.brokenSince(time.Now()); broken {
-			t.Error("the lock stays broken")
+		if _, lapsed := l.lapsedSince(time.Now()); lapsed {
+			t.Error("the lock stays lapsed")
 		}
 		s.wantLogged("cannot renew the lock", 1)
 	})
@@ -219,7 +219,7 @@ func TestLockClearsTheFilesOfOthers(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			s.wantLocks("before the first backup", "old/a", "1held")
-			w.lock.setStanding(owner)
+			w.lock.setOwnership(owner)
 			time.Sleep(time.Minute)
 			for i, name := range names {
 				s.wantLocks("after it", name, want[i])
@@ -230,7 +230,7 @@ func TestLockClearsTheFilesOfOthers(t *testing.T) {
 	}
 }
 
-func TestRival(t *testing.T) {
+func TestLiveLocksOfOtherSchedulers(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		kind lockKind
@@ -243,7 +243,7 @@ func TestRival(t *testing.T) {
 	} {
 		withLocks(t, func(s *site) {
 			s.leave(c.name, c.kind, c.age)
-			listed, err := new(catalog).list(s.t.Context(), s)
+			listed, err := new(listCache).list(s.t.Context(), s)
 			name := s.newLock("own/a").takenSince(listed, time.Now().Add(-20*time.Minute))
 			if err != nil || (name != "") != c.want {
 				t.Errorf("%+v: %q, %v", c, name, err)
@@ -253,9 +253,9 @@ func TestRival(t *testing.T) {
 	withLocks(t, func(s *site) {
 		s.leave("other/a", lockHeld, lockAbandoned-5*time.Second)
 		l := s.hold("own/a")
-		had := l.HasRival()
-		if time.Sleep(lockRound); !had || l.HasRival() {
-			t.Errorf("HasRival is %t, and then %t", had, l.HasRival())
+		had := l.HasOtherHolder()
+		if time.Sleep(lockRound); !had || l.HasOtherHolder() {
+			t.Errorf("HasOtherHolder is %t, and then %t", had, l.HasOtherHolder())
 		}
 	})
 }
@@ -273,9 +273,9 @@ func TestWaitBelievesARenewalRatherThanAClock(t *testing.T) {
 		if _, took, err := s.await("new/a", time.Minute); err == nil || took != time.Minute {
 			t.Errorf("after %v: %v", took, err)
 		}
-		questions := s.lockFiles().questions()
-		if len(questions) != 2 || !slices.ContainsFunc(questions, func(q lockFile) bool { return q.number == 1 }) {
-			t.Errorf("it leaves %v, want its first question and its last", questions)
+		probes := s.lockFiles().probes()
+		if len(probes) != 2 || !slices.ContainsFunc(probes, func(q lockFile) bool { return q.number == 1 }) {
+			t.Errorf("it leaves %v, want its first probe and its last", probes)
 		}
 	})
 }
@@ -326,7 +326,7 @@ func (h *hangingLists) List(ctx context.Context) ([]string, error) {
 	return h.site.List(ctx)
 }
 
-func TestLockLosesItsPatienceWhenTheStoreAnswers(t *testing.T) {
+func TestLockShortensItsTimeoutWhenTheStoreAnswers(t *testing.T) {
 	withLocks(t, func(s *site) {
 		hangs, l := &hangingLists{site: s}, s.newLock("old/a")
 		l.Store = hangs

@@ -13,82 +13,84 @@ import (
 // ErrLocked means that another scheduler holds the lock on the store.
 var ErrLocked = errors.New("the store of backups is in use")
 
-// lockPoll is about how often a process that waits looks at the store.
+// lockPoll is the average time between two polls of a process that waits for the lock.
 const lockPoll = 500 * time.Millisecond
 
-// A Wait is the wait of a process for the lock.
+// A Wait is the state of a starting process that waits for the lock. The process polls the store, and writes probes,
+// until each holder of another scheduler has released the lock or is presumed dead. lock.go describes the protocol.
 type Wait struct {
 	lock  *Lock
 	limit time.Duration
 	began time.Time
 
-	first    lockFiles            // what the first look has found
-	asked    map[string]time.Time // for each file of a rival: since when it has left a question without an answer
-	askedAt  time.Time            // when this process last asked
-	question lockFile             // its first question, which stays, so that a later start can tell how long it has had no answer
-	putErr   error                // of its last Put
-	failedAt time.Time            // when the store last failed
-	logged   bool
+	firstLocks  lockFiles            // the lock files at the first poll
+	silentSince map[string]time.Time // by a holder's file name: since when it has left a probe unanswered
+	probedAt    time.Time            // when this process wrote its last probe
+	firstProbe  lockFile             // stays in the store, so that a later start can tell how long it has been unanswered
+	putErr      error                // of its last Put
+	failedAt    time.Time            // when the store last failed
+	logged      bool
 
 	closed   []lockFile // of the processes that have stopped cleanly
 	crashed  bool
-	complete *listing // has the last backups of all earlier holders; nil if that is not certain
+	complete *listing // a listing with the last backups of all earlier holders; nil if that is not certain
 }
 
 // Wait begins a wait of at most limit.
 func (l *Lock) Wait(limit time.Duration) *Wait {
-	return &Wait{lock: l, limit: limit, began: time.Now(), asked: map[string]time.Time{}}
+	return &Wait{lock: l, limit: limit, began: time.Now(), silentSince: map[string]time.Time{}}
 }
 
-// Try takes the lock and holds it. If another scheduler holds it, Try returns false after a pause, or ErrLocked if the
-// time is up.
+// Try tries once to take the lock, and then holds it until Release. If another scheduler holds it, Try returns false
+// after a pause, or ErrLocked if the wait has timed out.
 func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	l := w.lock
 	if l.stop != nil {
 		return true, nil
 	}
-	isLate := w.timeLeft() <= 0
-	listed, rivals, err := w.look(ctx, isLate)
+	hasTimedOut := w.timeLeft() <= 0
+	listed, live, err := w.poll(ctx, hasTimedOut)
 	othersBefore := listed.locks.digestOfOthers(l.holder())
 	holders := listed.locks.heldByOthers(l.holder())
-	if !isLate && w.lingers(holders) {
-		rivals = holders
+	if !hasTimedOut && w.extendsWait(holders) {
+		live = holders
 	}
-	if err == nil && len(rivals) == 0 {
+	if err == nil && len(live) == 0 {
 		l.silence = w.silenceOf(holders)
-		// If two processes come at once, at least one sees the other's file now, and withdraws its own by asking. A store
-		// that refuses the file stops no start, but then a rival's silence proves nothing.
+		// Write the lock file, and list the store again. If two processes do so at once, at least one sees the other's
+		// file, and replaces its own with a probe. A failed write does not stop the start. But the silence of other
+		// holders then proves nothing, because their writes may fail, too.
 		w.put(ctx, l.wantedKind())
 		if w.lacksTimeForSecondListing(ctx) && listed.hasAllLastBackups() {
 			l.Logger.Warn("chronos: the deadline of the start allows only one listing of the backups; a scheduler that starts at the same time is noticed only later",
-				"duration", l.catalog.pace(),
+				"duration", l.listCache.latency(),
 				"advice", "remove old files from the backup store, or give NewContext more time")
 		} else {
-			listed, rivals, err = w.look(ctx, isLate)
+			listed, live, err = w.poll(ctx, hasTimedOut)
 		}
 	}
 	if err != nil {
 		return false, err
 	}
-	if len(rivals) == 0 {
-		// A listing in pages can show that a holder has closed, and still miss its last backup.
+	if len(live) == 0 {
+		// A paginated listing can show that a holder has closed, and still miss its last backup.
 		if listed.locks.digestOfOthers(l.holder()) == othersBefore {
 			w.complete = &listed
 		}
 		w.take(ctx, listed.locks)
 		return true, nil
 	}
-	w.ask(ctx, listed.locks)
-	if isLate {
-		return false, w.errLocked(rivals[0])
+	w.probeIfDue(ctx, listed.locks)
+	if hasTimedOut {
+		return false, w.errLocked(live[0])
 	}
 	if !w.logged {
 		w.logged = true
 		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent long enough",
-			"name", rivals[0].name, "timeout", w.limit, "silence", w.silenceLimit())
+			"name", live[0].name, "timeout", w.limit, "silence", w.silenceLimit())
 	}
 	pause := lockPoll/2 + rand.N(lockPoll)
-	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last question
+	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last probe
 	if err := sleep(ctx, min(pause, w.timeLeft())); err != nil {
 		return false, fmt.Errorf("another scheduler holds the lock on the store; if it has crashed, the next start continues this wait: %w", err)
 	}
@@ -98,11 +100,11 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 // lacksTimeForSecondListing reports whether a start that has not waited has spent over a third of its time on its first
 // listing. A second listing would then leave too little for the restore, in this start and in each later one.
 func (w *Wait) lacksTimeForSecondListing(ctx context.Context) bool {
-	return w.askedAt.IsZero() && w.failedAt.IsZero() && timeLeft(ctx) < 2*w.lock.catalog.pace()
+	return w.probedAt.IsZero() && w.failedAt.IsZero() && timeLeft(ctx) < 2*w.lock.listCache.latency()
 }
 
-// timeLeft returns how much of the wait's limit is left. A limit that is long enough to notice a crash grows with the
-// time that this takes in a slow store.
+// timeLeft returns the time until the wait times out. A limit of at least lockSilence is meant to outlast a crashed
+// holder. That takes longer in a slow store, so such a limit grows with silenceLimit.
 func (w *Wait) timeLeft() time.Duration {
 	spent := time.Since(w.began)
 	if w.limit >= lockSilence {
@@ -129,8 +131,8 @@ func (w *Wait) StoppedAfter(f File) (at time.Time) {
 	return at
 }
 
-// look lists the store. It also returns the newest file of each live holder of another scheduler.
-func (w *Wait) look(ctx context.Context, isLate bool) (listed listing, rivals []lockFile, err error) {
+// poll lists the store. It also returns the newest file of each live holder of another scheduler.
+func (w *Wait) poll(ctx context.Context, hasTimedOut bool) (listed listing, live []lockFile, err error) {
 	err = Retry(ctx, w.lock.Logger, func() (err error) {
 		listed, err = w.list(ctx)
 		return err
@@ -139,20 +141,20 @@ func (w *Wait) look(ctx context.Context, isLate bool) (listed listing, rivals []
 		return listing{}, nil, err
 	}
 	all := listed.locks
-	if w.first == nil {
-		w.first = all
-		w.acceptFullSilence(all)
+	if w.firstLocks == nil {
+		w.firstLocks = all
+		w.inheritSilence(all)
 	}
-	isDead := func(f lockFile) bool { return w.isDead(f, all, isLate) }
+	isDead := func(f lockFile) bool { return w.isDead(f, all, hasTimedOut) }
 	return listed, slices.DeleteFunc(all.heldByOthers(w.lock.holder()), isDead), nil
 }
 
 // list lists the store once. A listing that takes much longer than the listings before counts as a failure of the store.
 func (w *Wait) list(ctx context.Context) (listing, error) {
-	isFirst := w.first == nil
-	patience := w.lock.catalog.patience()
+	isFirst := w.firstLocks == nil
+	usualMax := w.lock.listCache.hedgeDelay()
 	if isFirst {
-		warning := time.AfterFunc(patience, func() {
+		warning := time.AfterFunc(usualMax, func() {
 			w.lock.Logger.Warn("chronos: the store of backups takes long to list; the start waits for it", "timeout", listingLimit,
 				"advice", "remove old files from the backup store; if it has few, check the connection")
 		})
@@ -160,63 +162,66 @@ func (w *Wait) list(ctx context.Context) (listing, error) {
 	}
 	began := time.Now()
 	listed, err := w.lock.list(ctx)
-	hasHung := !isFirst && time.Since(began) >= patience
+	hasHung := !isFirst && time.Since(began) >= usualMax
 	if err != nil || hasHung {
 		w.forgetSilence()
 	}
 	return listed, err
 }
 
-// forgetSilence starts counting the holders' silence anew. While the store fails, they may be unable to answer.
+// forgetSilence restarts the count of the holders' silence. While the store fails, they may be unable to answer.
 func (w *Wait) forgetSilence() {
-	clear(w.asked)
+	clear(w.silentSince)
 	w.failedAt = time.Now()
 }
 
-// requestsPerAnswer is how many requests a holder may need until its answer is there.
+// requestsPerAnswer is how many requests a holder may need to answer a probe.
 const requestsPerAnswer = 6
 
-// silenceLimit returns how long a holder has to answer. That is longer in a slow store.
+// silenceLimit returns how long a holder has to answer a probe. That is longer in a slow store.
 func (w *Wait) silenceLimit() time.Duration {
-	return max(lockSilence, requestsPerAnswer*max(w.lock.slowest, w.lock.catalog.pace()))
+	return max(lockSilence, requestsPerAnswer*max(w.lock.slowest, w.lock.listCache.latency()))
 }
 
-// isDead reports whether the holder of a file has ended. Clocks may differ, so the age of the file counts only if the
-// limit of the wait was too short to tell, and nobody has renewed the file during the wait.
-func (w *Wait) isDead(f lockFile, all lockFiles, isLate bool) bool {
+// isDead reports whether the holder of a file is presumed dead, because it has left a probe unanswered for
+// silenceLimit. If the wait times out sooner, isDead goes by the times in the names of the files, provided that the
+// holder has not renewed its file during the wait. That is a last resort, because clocks may differ.
+func (w *Wait) isDead(f lockFile, all lockFiles, hasTimedOut bool) bool {
 	limit := w.silenceLimit()
-	if asked, ok := w.asked[f.name]; ok && time.Since(asked) >= limit {
+	if since, ok := w.silentSince[f.name]; ok && time.Since(since) >= limit {
 		return true
 	}
-	if !isLate || w.first.newest(f.holder) != f || time.Since(w.failedAt) < lockRound {
+	if !hasTimedOut || w.firstLocks.newest(f.holder) != f || time.Since(w.failedAt) < lockRound {
 		return false
 	}
 	missedRenewal := f.kind == lockRenewed && time.Since(f.time) > limit
 	isUnanswered := func(q lockFile) bool { return q.time.After(f.time) && time.Since(q.time) > limit }
-	return missedRenewal || slices.ContainsFunc(all.questions(), isUnanswered)
+	return missedRenewal || slices.ContainsFunc(all.probes(), isUnanswered)
 }
 
-// askEvery returns the time between two questions. The next start learns only of the silence up to the last question.
-// So questions are more frequent at first, in case this process is killed, and before the deadline of ctx.
-func (w *Wait) askEvery(ctx context.Context) time.Duration {
-	doubling := max(time.Second, w.askedAt.Sub(w.began))
+// probeInterval returns the time between two probes. Each probe records the silence so far, and the next start knows
+// only what is recorded. So probes are more frequent at first, in case this process is killed, and shortly before the
+// deadline of ctx.
+func (w *Wait) probeInterval(ctx context.Context) time.Duration {
+	doubling := max(time.Second, w.probedAt.Sub(w.began))
 	every := min(lockRound, doubling, timeLeft(ctx))
-	if missing := w.silenceLimit() - w.lock.silence.length; missing > 0 { // a start that lingers reports the full silence at once
+	if missing := w.silenceLimit() - w.lock.silence.length; missing > 0 { // an extended wait records the full silence at once
 		every = min(every, missing)
 	}
 	return every
 }
 
-// ask asks the other holders to renew their files. It repeats the question, which shows if the store refuses their answers.
-func (w *Wait) ask(ctx context.Context, all lockFiles) {
+// probeIfDue writes a probe, which asks the other holders to renew their files. It repeats the probe at intervals,
+// because a failed write shows that the store may refuse their answers, too.
+func (w *Wait) probeIfDue(ctx context.Context, all lockFiles) {
 	holders := all.heldByOthers(w.lock.holder())
-	isNew := func(f lockFile) bool { return w.asked[f.name].IsZero() }
+	isNew := func(f lockFile) bool { return w.silentSince[f.name].IsZero() }
 	previous := w.lock.current
-	if !slices.ContainsFunc(holders, isNew) && previous.kind == lockAsking && time.Since(w.askedAt) < w.askEvery(ctx) {
+	if !slices.ContainsFunc(holders, isNew) && previous.kind == lockAsking && time.Since(w.probedAt) < w.probeInterval(ctx) {
 		return
 	}
 	var earlier time.Duration
-	if w.askedAt.IsZero() && w.failedAt.IsZero() {
+	if w.probedAt.IsZero() && w.failedAt.IsZero() {
 		earlier = w.earlierSilence(all)
 	}
 	w.lock.silence = w.silenceOf(holders)
@@ -224,16 +229,16 @@ func (w *Wait) ask(ctx context.Context, all lockFiles) {
 	if !w.put(ctx, lockAsking) {
 		return
 	}
-	w.askedAt = time.Now()
+	w.probedAt = time.Now()
 	for _, f := range holders {
 		if isNew(f) {
-			w.asked[f.name] = w.askedAt.Add(-earlier)
+			w.silentSince[f.name] = w.probedAt.Add(-earlier)
 		}
 	}
-	if previous.name != "" && previous != w.question {
+	if previous.name != "" && previous != w.firstProbe {
 		w.lock.remove(ctx, []lockFile{previous})
 	}
-	w.question = cmp.Or(w.question, w.lock.current)
+	w.firstProbe = cmp.Or(w.firstProbe, w.lock.current)
 }
 
 // put adds a file of this process, and reports whether that has worked.
@@ -269,7 +274,7 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 	w.lock.Hold()
 }
 
-func (w *Wait) errLocked(rival lockFile) error {
+func (w *Wait) errLocked(other lockFile) error {
 	if w.putErr != nil {
 		return fmt.Errorf("%w, unless its writer has crashed; cannot find that out: %w", ErrLocked, w.putErr)
 	}
@@ -277,5 +282,5 @@ func (w *Wait) errLocked(rival lockFile) error {
 		"this one again; after a crash, the lock ends within half a minute. If your platform stops the old instance only when the new one "+
 		"is ready, make them a Cluster with Ephemeral (https://github.com/chronos-go/chronos/blob/main/docs/deploying.md#one-replica-without-a-volume). "+
 		"For a copy, set Backups.ReadOnly",
-		ErrLocked, max(w.limit, 0), rival.name)
+		ErrLocked, max(w.limit, 0), other.name)
 }

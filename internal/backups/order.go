@@ -37,25 +37,25 @@ func positionOf(ctx context.Context, s backup.Store, f File) (position, error) {
 
 // List returns the backups in a store, newest first.
 func List(ctx context.Context, s backup.Store) ([]File, error) {
-	l, err := new(catalog).listOnce(ctx, s)
+	l, err := new(listCache).listOnce(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	return orderRivals(ctx, s, l.files)
+	return breakTies(ctx, s, l.files)
 }
 
-// orderRivals returns files in their true order. If several nodes have written different states under the newest
+// breakTies returns files in their true order. If several nodes have written different states under the newest
 // claim, the names do not tell that order, so it reads the head of each of these files.
-func orderRivals(ctx context.Context, s backup.Store, files []File) ([]File, error) {
-	rivals := files
-	if i := slices.IndexFunc(files, func(f File) bool { return !f.rivals(files[0]) }); i >= 0 {
-		rivals = files[:i]
+func breakTies(ctx context.Context, s backup.Store, files []File) ([]File, error) {
+	tied := files
+	if i := slices.IndexFunc(files, func(f File) bool { return !f.hasSameRank(files[0]) }); i >= 0 {
+		tied = files[:i]
 	}
-	if !slices.ContainsFunc(rivals, func(f File) bool { return f.digest != files[0].digest }) {
+	if !slices.ContainsFunc(tied, func(f File) bool { return f.digest != files[0].digest }) {
 		return files, nil
 	}
 	positions := map[string]position{}
-	for _, f := range rivals {
+	for _, f := range tied {
 		p, err := positionOf(ctx, s, f)
 		if IsDamage(err) {
 			p = position{term: math.MaxUint64} // it may be the newest, so a restore must report it
@@ -65,6 +65,6 @@ func orderRivals(ctx context.Context, s backup.Store, files []File) ([]File, err
 		positions[f.Name] = p
 	}
 	files = slices.Clone(files)
-	slices.SortStableFunc(files[:len(rivals)], func(a, b File) int { return positions[b.Name].compare(positions[a.Name]) })
+	slices.SortStableFunc(files[:len(tied)], func(a, b File) int { return positions[b.Name].compare(positions[a.Name]) })
 	return files, nil
 }

@@ -5,9 +5,10 @@ import (
 	"errors"
 )
 
-// SaveOrphan writes the last backup of a replica that will never have a leader again. It returns nil when the store has all
-// that the node has received. It also returns nil if another scheduler has gone on without this node, and logs an error if
-// that scheduler lacks writes of this node, because no start can add them any more.
+// SaveOrphan writes the last backup of an orphan: a single replica that has lost the only other voter, and so will
+// never have a leader again. It returns nil when the store has all that the node has received. It also returns nil if
+// another scheduler has gone on without this node, and logs an error if that scheduler lacks writes of this node,
+// because no start can add them any more.
 func SaveOrphan(ctx context.Context, cfg Config) error {
 	k := &Keeper{Config: cfg, written: map[string]bool{}, logged: cfg.WholeLog(ctx)}
 	defer k.logged.Release()

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// probation is how long another writer has to object before its backups are removed.
-const probation = time.Hour
+// gracePeriod is how long another writer has to show, by a new backup, that it is alive. Until then its backups stay.
+const gracePeriod = time.Hour
 
 // prune removes the surplus backups, oldest first, provided that the newest backup is verified. If the store refuses
 // deletes, prune only warns, because the backups are good all the same.
@@ -19,21 +19,22 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 		if err := k.removeBackup(ctx, f); ctx.Err() != nil {
 			return
 		} else if err != nil {
-			k.piling.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err,
+			k.pruneFailing.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err,
 				"advice", "check the permissions of the backup store; the backups themselves are intact")
 			return
 		}
-		k.piling.End(k.Logger, "chronos: old backups can be removed again")
+		k.pruneFailing.End(k.Logger, "chronos: old backups can be removed again")
 		delete(k.written, f.Name)
 	}
 }
 
-// pileMax is how many backups of short processes may be surplus, before one of them removes those of the others.
-const pileMax = 20
+// surplusMax is how many surplus backups short-lived processes may leave before one of them removes those of the
+// others.
+const surplusMax = 20
 
-// prunePile removes the backups that pile up if processes keep ending between their upload and prune.
-func (k *Keeper) prunePile(ctx context.Context, v view) {
-	if v.isNew && len(k.surplus(v.files, time.Now())) >= pileMax && k.readBack(ctx, v.files[0], k.yield) == nil {
+// pruneLeftovers removes the backups that accumulate if processes keep ending between their upload and prune.
+func (k *Keeper) pruneLeftovers(ctx context.Context, v view) {
+	if v.isNew && len(k.surplus(v.files, time.Now())) >= surplusMax && k.readBack(ctx, v.files[0], k.yield) == nil {
 		k.prune(ctx, v.files)
 	}
 }
@@ -41,22 +42,22 @@ func (k *Keeper) prunePile(ctx context.Context, v view) {
 // surplus returns the files that may be removed, newest first. Several nodes can write the same content when
 // a cluster stops; such files count as one.
 func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
-	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
-	mayBeCopy := now.Sub(k.restoredAt) <= probation // the original may have restarted, and has yet to object
-	mayBeCopy = mayBeCopy && !hasOnlyShortWriters(files)
+	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > gracePeriod
+	mayBeCopy := now.Sub(k.restoredAt) <= gracePeriod // the original may have restarted, and not have written again yet
+	mayBeCopy = mayBeCopy && !hasOnlyShortLivedWriters(files)
 	kept := 0
 	replacedAt := now
 	for i, f := range files {
-		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
-			undisputed = true // another writer followed long ago, and no earlier writer has objected
+		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > gracePeriod {
+			undisputed = true // another writer followed long ago, and no earlier writer has written again
 		}
-		isTwin := i > 0 && f.number == files[i-1].number && f.digest == files[i-1].digest
+		isDuplicate := i > 0 && f.number == files[i-1].number && f.digest == files[i-1].digest
 		isOld := kept >= k.Keep
 		switch {
 		case f.SetAside:
 			isOld = wholeDays(now.Sub(f.setAsideAt)) >= max(k.KeepDays, 1)
-		case !isTwin && !k.doubts(f):
-			isOld = isOld && !k.isMilestone(f.Time, replacedAt, now)
+		case !isDuplicate && !k.isSuspect(f):
+			isOld = isOld && !k.isKeptByAge(f.Time, replacedAt, now)
 			kept++
 			replacedAt = f.Time
 		}
@@ -69,16 +70,16 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	return out
 }
 
-// hasOnlyShortWriters reports whether each of the last pileMax writers has ended within its probation. Such a
+// hasOnlyShortLivedWriters reports whether each of the last surplusMax writers has ended within gracePeriod. Such a
 // service restores at each start, and none of its processes would ever remove a backup of another.
-func hasOnlyShortWriters(files []File) bool {
+func hasOnlyShortLivedWriters(files []File) bool {
 	writers := map[int64]bool{}
 	for _, f := range files {
-		if f.Time.Sub(time.UnixMilli(f.since)) > probation {
+		if f.Time.Sub(time.UnixMilli(f.since)) > gracePeriod {
 			return false
 		}
 		writers[f.since] = true
-		if len(writers) == pileMax {
+		if len(writers) == surplusMax {
 			return true
 		}
 	}
@@ -89,10 +90,10 @@ const day = 24 * time.Hour
 
 func wholeDays(d time.Duration) int { return int(d / day) }
 
-// isMilestone reports whether KeepDays keeps a backup that was the newest between from and until. It keeps the backups that
-// were the newest at a full hour of the last day, or at a midnight (UTC) of the last KeepDays days. It adds one more hour
-// and one more day, so that each moment of these periods has a backup before it.
-func (k *Keeper) isMilestone(from, until, now time.Time) bool {
+// isKeptByAge reports whether KeepDays keeps a backup that was the newest between from and until. It keeps the backups
+// that were the newest at a full hour of the last day, or at a midnight (UTC) of the last KeepDays days. It adds one
+// more hour and one more day, so that each moment of these periods has a backup before it.
+func (k *Keeper) isKeptByAge(from, until, now time.Time) bool {
 	hour := until.Truncate(time.Hour)
 	midnight := until.Truncate(day)
 	isHourly := hour.After(from) && now.Sub(hour) < day+time.Hour

@@ -40,9 +40,9 @@ func TestSurplus(t *testing.T) {
 }
 
 // Nodes that stop together write under one claim. Their files count as one if they have the same content.
-func TestSurplusCountsTwinsOnce(t *testing.T) {
+func TestSurplusCountsDuplicatesOnce(t *testing.T) {
 	for digest, want := range map[uint64]int{1: 0, 2: 1} {
-		k := &Keeper{Config: Config{Keep: 2}, writesFrom: time.Now().Add(-2 * probation)}
+		k := &Keeper{Config: Config{Keep: 2}, writesFrom: time.Now().Add(-2 * gracePeriod)}
 		files := []File{File{number: 2, index: 2, digest: 1}.named(), File{number: 2, index: 1, digest: digest}.named(), File{number: 1, digest: 1}.named()}
 		if got := k.surplus(files, time.Now()); len(got) != want {
 			t.Errorf("of %v, it removes %v", files, got)
@@ -97,7 +97,7 @@ func TestKeepDays(t *testing.T) {
 func TestSurplusOfFilesThatAreSetAside(t *testing.T) {
 	now := time.Now()
 	for age, want := range map[time.Duration]int{3*day - time.Second: 0, 3 * day: 1} {
-		k := &Keeper{Config: Config{Keep: 2, KeepDays: 3}, writesFrom: now.Add(-2 * probation)}
+		k := &Keeper{Config: Config{Keep: 2, KeepDays: 3}, writesFrom: now.Add(-2 * gracePeriod)}
 		files := []File{{number: 3, Time: now}, {number: 2, Time: now, SetAside: true, setAsideAt: now.Add(-age)}, {number: 1, Time: now}}
 		if got := k.surplus(files, now); len(got) != want || want == 1 && got[0] != files[1] {
 			t.Errorf("after %v, it removes %v", age, got)

@@ -21,13 +21,13 @@ const (
 	retryLimit = 20 * time.Second
 )
 
-// Retry calls try, and repeats it for up to retryLimit while the store fails in a way that may pass. A start needs that,
-// because unlike a Keeper it has no next round.
+// Retry calls try, and repeats it for up to retryLimit while the store fails with a transient error. A start needs
+// that, because unlike a Keeper it has no next round.
 func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	var giveUp time.Time
 	for pause := retryFirst; ; pause *= 2 {
 		err := try()
-		if ctx.Err() != nil || !mayPassSoon(err) {
+		if ctx.Err() != nil || !isTransient(err) {
 			return err
 		}
 		if giveUp.IsZero() {
@@ -41,8 +41,8 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	}
 }
 
-// mayPassSoon reports whether an error is a failure of the store that may be over within retryLimit.
-func mayPassSoon(err error) bool {
+// isTransient reports whether an error is a failure of the store that may be over within retryLimit.
+func isTransient(err error) bool {
 	lasts := IsDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errListingTooLong)
 	return errors.As(err, new(storeError)) && !lasts
 }

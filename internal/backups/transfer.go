@@ -140,9 +140,9 @@ func IsDamage(err error) bool {
 }
 
 // verify reads a file back, and checks that it is whole and has the state that its name says.
-func verify(ctx context.Context, s backup.Store, f File, pace func()) error {
+func verify(ctx context.Context, s backup.Store, f File, throttle func()) error {
 	return Read(ctx, s, f.Name, func(r io.Reader) error {
-		_, applied, err := store.VerifyBackup(bufio.NewReaderSize(progressReader{r, pace}, bufferSize))
+		_, applied, err := store.VerifyBackup(bufio.NewReaderSize(progressReader{r, throttle}, bufferSize))
 		if err == nil && applied.GetIndex() != f.index {
 			return fmt.Errorf("%w: it has the state after log entry %d", backup.ErrDamaged, applied.GetIndex())
 		}

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// An undo is an empty file which says that a scheduler has gone back to an older backup. It sets the newer backups aside,
-// even before that scheduler has written a backup. Chronos never removes it, so that a forgotten Backups.RestoreBefore
-// does not go back a second time.
+// An undo is an empty marker file. It records that a scheduler has rolled back to an older backup. It sets the newer
+// backups aside, even before that scheduler has written a backup. Chronos never removes it, so that a forgotten
+// Backups.RestoreBefore does not roll back a second time.
 type undo struct {
 	name   string
 	number uint64    // orders the undos

@@ -10,8 +10,8 @@ import (
 )
 
 // A scheduler that has state ignores Backups.RestoreBefore. It records that time as an unused undo, which sets nothing
-// aside. Otherwise the option would undo all work since, whenever the state is lost. toRank and toIndex of such an undo
-// describe the newest backup at its time.
+// aside. Otherwise a later start that has lost the state would apply the option, and roll back all work since that
+// time. toRank and toIndex of such an undo describe the newest backup at its time.
 
 // unusedRank is the fromRank of an unused undo. With it, setAside skips the undo, also in older releases.
 const unusedRank = math.MaxUint64
@@ -27,9 +27,9 @@ func (u undo) allowsSecondTry(files []File) bool {
 	return files[0].rank() == u.toRank && files[0].index == u.toIndex
 }
 
-// disarmRestoreBefore stores an unused undo for Config.RestoreBefore, unless the store has an undo for that time.
-func (k *Keeper) disarmRestoreBefore(ctx context.Context, l listing) error {
-	if k.RestoreBefore.IsZero() || k.disarmed {
+// recordUnusedUndo stores an unused undo for Config.RestoreBefore, unless the store has an undo for that time.
+func (k *Keeper) recordUnusedUndo(ctx context.Context, l listing) error {
+	if k.RestoreBefore.IsZero() || k.hasUnusedUndo {
 		return nil
 	}
 	u := undo{time: time.Now(), before: uint64(k.RestoreBefore.UnixNano()), fromRank: unusedRank, nonce: rand.Uint32()}
@@ -43,6 +43,6 @@ func (k *Keeper) disarmRestoreBefore(ctx context.Context, l listing) error {
 	if err := putEmpty(ctx, k.Store, u.named().name); err != nil {
 		return fmt.Errorf("recording that Backups.RestoreBefore has had no effect: %w", err)
 	}
-	k.disarmed = true
+	k.hasUnusedUndo = true
 	return nil
 }

@@ -54,18 +54,18 @@ func (k *Keeper) writeCurrent(ctx context.Context, v view, list lister) error {
 	return k.write(ctx, f, content, v, k.yield, list)
 }
 
-// write uploads a state as f, releases it, and reads the file back. Only then does it remove old backups. It
-// calls pace between two pieces of work.
-func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, v view, pace func(), list lister) error {
+// write uploads a state as f, releases it, and reads the file back. Only then does it remove old backups. It calls
+// throttle between two pieces of work.
+func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, v view, throttle func(), list lister) error {
 	began := time.Now()
-	err := k.upload(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, pace)
+	err := k.upload(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, throttle)
 	content.Release()
 	if err != nil {
 		return err
 	}
 	k.written[f.Name] = false
 	k.unlisted.stored = append(k.unlisted.stored, f)
-	if err := k.readBack(ctx, f, pace); IsDamage(err) {
+	if err := k.readBack(ctx, f, throttle); IsDamage(err) {
 		return errors.Join(err, k.removeBackup(ctx, f))
 	} else if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, v v
 	k.status.Newest = f
 	k.savedAt = began
 	k.mu.Unlock()
-	k.Lock.setStanding(owner)
+	k.Lock.setOwnership(owner)
 	k.Logger.Debug("chronos: wrote a backup", "name", f.Name, "duration", time.Since(began))
 	if !v.isNew { // there is no time for a listing, so the next process removes the old backups
 		return nil
@@ -98,17 +98,17 @@ type upload struct {
 }
 
 // upload stores a state as f.
-func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, pace func()) error {
+func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, throttle func()) error {
 	u := &upload{began: time.Now(), digest: f.digest, done: make(chan struct{})}
 	k.uploading.Store(u)
 	defer close(u.done)
 	defer k.uploading.Store(nil)
 	head.Until = u.began.UnixNano()
-	countAndPace := func() {
+	countAndThrottle := func() {
 		u.sent.Add(1)
-		pace()
+		throttle()
 	}
-	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, countAndPace}) })
+	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, throttledWriter{w, countAndThrottle}) })
 	if err == nil {
 		k.uploadTook.Store(max(int64(time.Since(u.began)), 1)) // 0 would mean that there was none
 	}
@@ -128,25 +128,25 @@ func (k *Keeper) fileFor(content *store.Snapshot, v view, unclaimed bool) (File,
 	return f.named(), err
 }
 
-// pacedWriter calls pace before each write.
-type pacedWriter struct {
-	w    io.Writer
-	pace func()
+// throttledWriter calls throttle before each write.
+type throttledWriter struct {
+	w        io.Writer
+	throttle func()
 }
 
-func (p pacedWriter) Write(b []byte) (int, error) {
-	p.pace()
+func (p throttledWriter) Write(b []byte) (int, error) {
+	p.throttle()
 	return p.w.Write(b)
 }
 
-// A backup gives way to attempts that are about to start, for at most yieldMax at a time.
+// A backup pauses for attempts that are about to start, for at most yieldMax at a time.
 const (
 	yieldAhead = 50 * time.Millisecond
 	yieldMax   = 100 * time.Millisecond
 	yieldStep  = 5 * time.Millisecond
 )
 
-// yield leaves the processor to the start of many attempts. It gives up soon, so that a scheduler that is
+// yield pauses the backup while many attempts are about to start. It gives up soon, so that a scheduler that is
 // always busy has backups, too.
 func (k *Keeper) yield() {
 	for began := time.Now(); time.Since(began) < yieldMax && k.Busy(yieldAhead); {

@@ -58,8 +58,8 @@ func (o *Options) isEphemeral() bool { return o.Cluster != nil && o.Cluster.Ephe
 // isSingleReplica reports whether the scheduler is a cluster only so that it can hand over to its successor.
 func (o *Options) isSingleReplica() bool { return o.isEphemeral() && o.Cluster.Replicas == 1 }
 
-// livesOnBackups reports whether the next start may have no state except the backups.
-func (o *Options) livesOnBackups() bool { return o.Restore != nil || o.isEphemeral() }
+// startNeedsBackup reports whether the next start may have no state except the backups.
+func (o *Options) startNeedsBackup() bool { return o.Restore != nil || o.isEphemeral() }
 
 // Node is all that a LifeCycle may ask of its node. New calls none of the functions, so the node may open later.
 type Node struct {
@@ -67,7 +67,7 @@ type Node struct {
 
 	// State returns what this node has applied.
 	State func() *store.Store
-	// Notes returns what earlier processes have left.
+	// Notes returns the records that earlier processes have left about their periodic duties.
 	Notes func() *duties.Notebook
 	// WholeLog returns the state after all entries that this node has, also those that it has not applied.
 	WholeLog func(context.Context) *store.Snapshot
@@ -133,7 +133,7 @@ func (l *LifeCycle) keeperConfig() backups.Config {
 	n := &l.node
 	return backups.Config{
 		Store: l.store, Interval: o.Interval, Keep: o.Keep, KeepDays: o.KeepDays, Logger: n.Logger,
-		Vital: o.livesOnBackups(), Single: o.isSingleReplica(), Lock: l.lock, RestoreBefore: o.RestoreBefore,
+		StartNeedsBackup: o.startNeedsBackup(), Single: o.isSingleReplica(), Lock: l.lock, RestoreBefore: o.RestoreBefore,
 		State: n.State(), Leads: n.IsLeader, CatchUp: n.CatchUp, Claim: n.Claim, WholeLog: n.WholeLog, Write: n.Write, Busy: n.Busy,
 	}
 }

@@ -173,7 +173,7 @@ func runningNode(t *testing.T, o Options) *fakeNode {
 	return n
 }
 
-// start returns after the first look at the store.
+// start returns after the first poll of the store.
 func (n *fakeNode) start() {
 	if err := n.Start(n.t.Context()); err != nil {
 		n.t.Fatal(err)

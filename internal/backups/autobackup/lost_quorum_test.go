@@ -30,7 +30,7 @@ func TestOnlyAnIntactEphemeralNodeSavesAFailedStart(t *testing.T) {
 func TestOrphanIsSavedWithoutACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if New(Options{Store: newMemoryStore(), Cluster: singleReplica}, Node{}).CanSaveOrphan() {
-			t.Error("an orphan gives way although its next start restores nothing")
+			t.Error("an orphan abandons its directory although its next start restores nothing")
 		}
 		n := newFakeNode(t, "a", newMemoryStore(), Options{Cluster: singleReplica, Restore: &restore.Options{}})
 		before := n.state.Index()

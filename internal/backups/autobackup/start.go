@@ -49,7 +49,8 @@ func (l *LifeCycle) startKeeper(starting context.Context) {
 const firstAnswerLimit = 5 * time.Second
 
 // awaitFirstRound holds up a start until done is closed. It gives up early on a store that does not answer. More time
-// would not help then, so it ends that wait through the context, which does not make the next wait longer.
+// would not help then. So it cancels the context of the wait, because a canceled wait does not lengthen the wait of the
+// next start.
 func (l *LifeCycle) awaitFirstRound(starting context.Context, done <-chan struct{}) {
 	ctx, giveUp := context.WithCancelCause(starting)
 	defer giveUp(nil)

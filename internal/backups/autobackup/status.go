@@ -33,7 +33,7 @@ func (l *LifeCycle) Status() *Status {
 // no more work. That is so if the other scheduler still runs, or if the next start depends on backups that this
 // scheduler cannot write.
 func (l *LifeCycle) IsDisplaced() bool {
-	return l.keeper != nil && l.keeper.Status().Displaced && (l.options.livesOnBackups() || l.lock.HasRival())
+	return l.keeper != nil && l.keeper.Status().Displaced && (l.options.startNeedsBackup() || l.lock.HasOtherHolder())
 }
 
 // ListingTime returns how long a listing of the store takes, 0 unless the scheduler writes backups.

@@ -12,7 +12,7 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// lastBackup is how far a stop has come with its last backup.
+// lastBackup is the progress of the last backup of a stop.
 type lastBackup struct {
 	ends time.Time // the deadline of the last backup; zero if none was tried
 	err  error     // why the store may lack something
@@ -117,7 +117,7 @@ func (l *LifeCycle) Wait() { l.releasing.Wait() }
 // CloseError returns the error of Close if the last backup has failed, and the next start depends on it.
 func (l *LifeCycle) CloseError() error {
 	err := l.last.err
-	if err == nil || l.last.isOptional || !l.options.livesOnBackups() {
+	if err == nil || l.last.isOptional || !l.options.startNeedsBackup() {
 		return nil
 	}
 	if errors.Is(err, backups.ErrOtherWriter) {

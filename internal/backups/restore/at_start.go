@@ -20,7 +20,7 @@ import (
 // accepts from only one, and only while the state has never been used. From then on it refuses changes of
 // jobs. The others wait in New, and try again if that node fails or dies.
 
-// restorePoll is how often a node looks whether another one has completed its restore.
+// restorePoll is how often a node checks whether another one has completed its restore.
 const restorePoll = 100 * time.Millisecond
 
 // Start says which backup a new scheduler loads. Fields without a comment are the public options of that name.
@@ -57,7 +57,7 @@ func (s starter) run(ctx context.Context) error {
 		wait = s.Lock.Wait(s.LockTimeout)
 	}
 	for announced := false; ; {
-		other, isNew, err := s.awaitsRestore(ctx)
+		other, isNew, err := s.readRestoreState(ctx)
 		if err != nil {
 			return err
 		}
@@ -95,8 +95,8 @@ func (s starter) warnIfNotGoingBack() {
 	}
 }
 
-// awaitsRestore returns the restore that is under way, and whether the state has never been used.
-func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isNew bool, err error) {
+// readRestoreState returns the restore that is under way, and whether the state has never been used.
+func (s starter) readRestoreState(ctx context.Context) (restore *store.Loading, isNew bool, err error) {
 	read := func(r *store.Reader) error {
 		if restore, err = r.Loading(); err != nil || !store.NeverUsed(r.Applied()) {
 			isNew = false
@@ -108,7 +108,7 @@ func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isN
 	if err := s.Commits.View(read); err != nil || (restore == nil && !isNew) {
 		return nil, false, err // a state that was used never becomes new again
 	}
-	if restore != nil && s.Commits.Clustered && s.Agent.Alive() { // the log tells this node of its end
+	if restore != nil && s.Commits.Clustered && s.Agent.Alive() { // this node sees the end of the restore in its log
 		return restore, isNew, nil
 	}
 	if err := s.syncAtStart(ctx); err != nil {
@@ -135,15 +135,15 @@ func (s starter) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) 
 	if errors.Is(err, backups.ErrLocked) {
 		return false, errs.Also(fmt.Errorf("chronos: %w", err), errs.ErrLocked)
 	} else if err != nil {
-		return false, errNoLook(err)
+		return false, errCannotList(err)
 	} else if !taken {
 		return false, s.LateDiscovery()
 	}
 	return true, nil
 }
 
-// errNoLook is the error of a start that cannot list the store.
-func errNoLook(err error) error {
+// errCannotList is the error of a start that cannot list the store.
+func errCannotList(err error) error {
 	return fmt.Errorf("chronos: this scheduler is new, and does not start without a look at its backups: %w", err)
 }
 
@@ -199,7 +199,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	case errors.Is(err, backups.ErrNoBackup):
 		return false, fmt.Errorf("%w: %w", errs.ErrNotFound, err)
 	case err != nil:
-		return false, errNoLook(err)
+		return false, errCannotList(err)
 	case len(plan.files) == 0 && wait != nil && wait.Crashed():
 		s.Logger.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs",
 			"advice", "if you still have the earlier scheduler's directory, stop this node, and start with that directory")
@@ -257,7 +257,7 @@ func (s starter) enableAtStart(ctx context.Context, n commit.Need) error {
 }
 
 // prepareBest prepares the first backup of a plan that is not damaged. The restored state counts all newer files as
-// its own, or it would take them for those of another writer.
+// its own, or it would mistake them for those of another writer.
 func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Options) (*preparedBackup, error) {
 	for _, f := range plan.files {
 		var b *preparedBackup
@@ -278,7 +278,7 @@ func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Opti
 		if f != plan.All[0] {
 			plan.stopped = time.Time{}
 		}
-		b.cameFromStore(f.Time, plan.stopped)
+		b.addStoreFacts(f.Time, plan.stopped)
 		if err = errs.Translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.Commits.Now())); err == nil {
 			err = s.goBack(ctx, plan, f)
 		}

@@ -19,10 +19,10 @@ func RepeatFrom(r *store.Restored) int64 {
 // timeToRepeat is how long a program is given after a restore to repeat the calls that are lost.
 const timeToRepeat = 10 * time.Minute
 
-// cameFromStore adds what only the store knows about a backup. named is the time in its name, which counts
+// addStoreFacts adds what only the store of backups knows about a backup. named is the time in its name, which counts
 // because earlier releases put a slightly later time into the head. stopped is zero unless this is the last
 // backup of a clean stop.
-func (b *preparedBackup) cameFromStore(named, stopped time.Time) {
+func (b *preparedBackup) addStoreFacts(named, stopped time.Time) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
 	b.restore.Complete = !stopped.IsZero()
 	b.stopped = stopped

@@ -18,11 +18,12 @@ const tokenGap = 1 << 32
 // tokenFloor returns the number above which the sequence of a backup continues when it is restored now.
 func tokenFloor(sequence uint64, backup, now time.Time) uint64 {
 	clock := uint64(max(now.UnixMicro(), 0))
-	if now.Before(backup) { // one of the clocks is wrong; the remainder still sets two such restores apart
+	if now.Before(backup) { // one of the clocks is wrong; the modulo still gives two such restores different floors
 		return max(clock, sequence+tokenGap+clock%tokenGap)
 	}
-	// The second number is the higher one only if a wrong clock has put the sequence ahead. A constant gap in its
-	// place would do that, too, and the restore of an older backup would then fall behind.
+	// The second argument is higher only if a wrong clock has put the sequence ahead of the clock. A constant gap in
+	// place of the elapsed time would put it ahead, too, and a later restore of an older backup would then issue lower
+	// tokens.
 	return max(clock, sequence+uint64(now.Sub(backup).Microseconds()))
 }
 
