@@ -24,7 +24,7 @@ func (n *Node) newFinder() *formation.Finder {
 	c := n.cfg.Cluster
 	cfg := formation.Config{
 		Node: n.cfg.ID, Dir: n.cfg.Dir, Traits: c.traits(), Zone: c.Zone, Level: n.cfg.supportedLevel(), Voters: c.voters(),
-		Patience: n.cfg.StartTimeout / 2, Logger: n.log,
+		SilenceTimeout: n.cfg.StartTimeout / 2, Logger: n.log,
 		Mesh: n.mesh, Discover: c.Discover, Identity: n.clusterIdentity, Members: n.memberAddresses,
 		Advertise: c.Advertise, GuessAddr: n.mesh.GuessOwnAddr,
 		Epoch: func() mesh.Epoch {
@@ -70,13 +70,13 @@ func runUntilStopped(run func(context.Context)) (stop func()) {
 // watchFormerPeers looks for another cluster among the listed peers that are no members, until the node closes.
 // Nothing else connects to them.
 func (n *Node) watchFormerPeers() {
-	const interval = 4 * time.Second // well within the time for which the mesh remembers a foreigner
+	const interval = 4 * time.Second // well within the time for which the mesh remembers a node of another cluster
 	ctx, cancel := context.WithCancel(context.Background())
 	n.tasks.Go(func() { // so that Close does not wait for the connections
 		<-n.closing
 		cancel()
 	})
-	n.every(interval, func() { n.finder.LookForForeigners(ctx) })
+	n.every(interval, func() { n.finder.LookForOtherCluster(ctx) })
 }
 
 // whileLooking calls decide while the finder runs, with a context that ends when a start that began at

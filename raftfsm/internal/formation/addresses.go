@@ -15,26 +15,26 @@ import (
 // guessAfter is how long a node waits for Discover to name it, before it guesses its address.
 const guessAfter = time.Second
 
-// merit says how good an address of this node is. Each of its bits outweighs the lower ones.
-type merit uint8
+// An addrScore says how good an address of this node is. Each of its bits outweighs the lower ones.
+type addrScore uint8
 
 const (
-	reachedBySelf merit = 1 << iota
+	reachedBySelf addrScore = 1 << iota
 	reachedByOther
 	notLoopback
 )
 
 func (f *Finder) ownAddr() string { return f.cfg.Mesh.Addr(f.cfg.Node) }
 
-// considerOwnLocked takes an address that has led to this node as the node's own, if it has more merit than the
+// considerOwnLocked takes an address that has led to this node as the node's own, if it has a higher score than the
 // present address.
 func (f *Finder) considerOwnLocked(addr string) {
 	if f.foundSelfAt.IsZero() {
 		f.foundSelfAt = time.Now()
 	}
-	var m merit
-	p := f.places[addr]
-	if p.card != nil && p.card.Process == f.process {
+	var m addrScore
+	p := f.endpoints[addr]
+	if p.info != nil && p.info.Process == f.process {
 		m |= reachedBySelf
 	}
 	if p.reachesSelf {
@@ -43,8 +43,8 @@ func (f *Finder) considerOwnLocked(addr string) {
 	if !isLoopback(addr) {
 		m |= notLoopback
 	}
-	if m > f.ownMerit && f.cfg.Advertise == "" {
-		f.ownMerit = m
+	if m > f.ownScore && f.cfg.Advertise == "" {
+		f.ownScore = m
 		f.cfg.Mesh.SetOwnAddr(addr)
 	}
 }
@@ -60,7 +60,7 @@ func isLoopback(addr string) bool {
 // it must not form a cluster while the old cluster cannot discover it.
 func (f *Finder) candidateLocked() string {
 	hasCluster := f.stage == Joining || f.stage == Member
-	lacksAddr := f.cfg.Advertise == "" && f.ownMerit < notLoopback
+	lacksAddr := f.cfg.Advertise == "" && f.ownScore < notLoopback
 	if lacksAddr && hasCluster && f.cfg.GuessAddr != nil && time.Since(f.began) >= guessAfter {
 		return f.cfg.GuessAddr()
 	}
@@ -72,7 +72,7 @@ func (f *Finder) candidateLocked() string {
 func (f *Finder) Route(node, addr string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if p := f.places[addr]; p != nil && p.card != nil && p.card.Node == node {
+	if p := f.endpoints[addr]; p != nil && p.info != nil && p.info.Node == node {
 		return addr
 	}
 	for _, o := range f.othersLocked() {
@@ -94,8 +94,8 @@ func (e *AdvertiseError) Error() string {
 func (f *Finder) CheckAdvertise() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if p := f.places[f.cfg.Advertise]; p != nil && p.card != nil && p.card.Process != f.process {
-		return &AdvertiseError{f.cfg.Advertise, p.card.Node}
+	if p := f.endpoints[f.cfg.Advertise]; p != nil && p.info != nil && p.info.Process != f.process {
+		return &AdvertiseError{f.cfg.Advertise, p.info.Node}
 	}
 	return nil
 }

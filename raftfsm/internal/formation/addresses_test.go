@@ -33,10 +33,10 @@ func TestChoiceOfOwnAddress(t *testing.T) {
 			w.alias("both", a)
 			sleep(time.Second)
 			for _, addr := range c.reached {
-				w.ask("a", question{From: card{Node: "b", Process: "b"}, To: addr})
+				w.ask("a", question{From: nodeInfo{Node: "b", Process: "b"}, To: addr})
 				sleep(time.Second)
 			}
-			if got := w.cardOf("a").Addr; got != c.want {
+			if got := w.infoOf("a").Addr; got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
 			}
 		})
@@ -55,8 +55,8 @@ func TestOnlyANodeWithAClusterGuessesItsAddress(t *testing.T) {
 				t.Errorf("%s: it has not waited for Discover", stage)
 			}
 			sleep(2 * time.Second)
-			if w.cardOf("a").Addr != want {
-				t.Errorf("%s: got %q, want %q", stage, w.cardOf("a").Addr, want)
+			if w.infoOf("a").Addr != want {
+				t.Errorf("%s: got %q, want %q", stage, w.infoOf("a").Addr, want)
 			}
 		})
 	}
@@ -65,13 +65,13 @@ func TestOnlyANodeWithAClusterGuessesItsAddress(t *testing.T) {
 // An earlier release keeps the first address at which it has found itself.
 func TestRouteAroundAnAddressThatDoesNotWork(t *testing.T) {
 	inWorld(t, func(w *world) {
-		b := card{Node: "b", Process: "b", Stage: Member, Addr: "own"}
+		b := nodeInfo{Node: "b", Process: "b", Stage: Member, Addr: "own"}
 		w.says("at", b)
 		a := w.run("a", func(cfg *Config) { cfg.Members = func() ([]string, bool) { return []string{"own"}, true } })
 		a.SetStage(Member)
 		want := func(when, node, addr, want string) {
 			t.Helper()
-			sleep(2*calmEvery + askTimeout)
+			sleep(2*slowInterval + askTimeout)
 			if a.Route(node, addr) != want {
 				t.Errorf("%s: got %q, want %q", when, a.Route(node, addr), want)
 			}

@@ -14,7 +14,7 @@ import (
 // a rollout starts that many next to a cluster that may be out of reach.
 func quorum(replicas int) int { return max(replicas/2+1, min(replicas, 3)) }
 
-// group is the empty nodes that this one asks to agree.
+// A group has the empty nodes that this one asks to agree.
 type group struct {
 	others []other
 	needed int // how many must agree, including this node
@@ -58,13 +58,13 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 // vote answers a question. It grants a step of the agreement only when that is on disk.
 func (f *Finder) vote(q question) (answer, error) {
 	if q.Prepare == nil && q.Accept == nil {
-		return answer{Card: f.card()}, nil
+		return answer{Info: f.ownInfo()}, nil
 	}
 	f.promising.Lock()
 	defer f.promising.Unlock()
-	a := answer{Card: f.card(), Promises: f.promises}
+	a := answer{Info: f.ownInfo(), Promises: f.promises}
 	next, granted := f.promises.after(q)
-	if !granted || !a.Card.Willing {
+	if !granted || !a.Info.Willing {
 		return a, nil
 	}
 	if err := next.write(f.cfg.Dir); err != nil {
@@ -99,7 +99,7 @@ func (f *Finder) propose(ctx context.Context, g group) (*Plan, error) {
 		return nil, err
 	}
 	// Only founders that have accepted the plan know it, and only a majority of them can elect a leader.
-	founders := slices.DeleteFunc(accepted, func(a answer) bool { return !p.Plan.hasFounder(a.Card.Node, a.Promises.Directory) })
+	founders := slices.DeleteFunc(accepted, func(a answer) bool { return !p.Plan.hasFounder(a.Info.Node, a.Promises.Directory) })
 	if len(founders) <= len(p.Plan.Founders)/2 {
 		return nil, errors.New("most founders of an earlier formation are missing; start them, or if they are gone for good, start all nodes with empty directories")
 	}
@@ -113,10 +113,10 @@ func (f *Finder) newPlan(promised []answer) Plan {
 	inZone := map[string]int{}
 	turn := map[string]int{}
 	for _, a := range promised {
-		plan.Level = min(plan.Level, a.Card.Level)
-		plan.Founders = append(plan.Founders, Founder{Node: a.Card.Node, Traits: a.Card.Traits, Directory: a.Promises.Directory})
-		if zone := a.Card.Zone; zone != "" {
-			turn[a.Card.Node] = inZone[zone]
+		plan.Level = min(plan.Level, a.Info.Level)
+		plan.Founders = append(plan.Founders, Founder{Node: a.Info.Node, Traits: a.Info.Traits, Directory: a.Promises.Directory})
+		if zone := a.Info.Zone; zone != "" {
+			turn[a.Info.Node] = inZone[zone]
 			inZone[zone]++
 		}
 	}
@@ -143,7 +143,7 @@ func (f *Finder) poll(ctx context.Context, g group, q question) ([]answer, error
 	var asking sync.WaitGroup
 	for i, o := range g.others {
 		asking.Go(func() {
-			if a, err := f.ask(ctx, o.at, q); err == nil && a.Card.Traits.Valid() {
+			if a, err := f.ask(ctx, o.at, q); err == nil && a.Info.Traits.Valid() {
 				answers[i] = a
 			}
 		})
@@ -153,8 +153,8 @@ func (f *Finder) poll(ctx context.Context, g group, q question) ([]answer, error
 		f.highestRound = max(f.highestRound, a.Promises.Promised.Round)
 	}
 	granted := slices.DeleteFunc(append(answers, own), func(a answer) bool { return !a.Granted })
-	slices.SortFunc(granted, func(a, b answer) int { return cmp.Compare(a.Card.Node, b.Card.Node) })
-	granted = slices.CompactFunc(granted, func(a, b answer) bool { return a.Card.Node == b.Card.Node })
+	slices.SortFunc(granted, func(a, b answer) int { return cmp.Compare(a.Info.Node, b.Info.Node) })
+	granted = slices.CompactFunc(granted, func(a, b answer) bool { return a.Info.Node == b.Info.Node })
 	if len(granted) < g.needed {
 		return nil, fmt.Errorf("%d of the %d nodes that a new cluster needs have agreed", len(granted), g.needed)
 	}

@@ -243,7 +243,7 @@ func TestHowManyNodesForm(t *testing.T) {
 func TestMoreNodesThanReplicas(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for _, name := range []string{"x", "y", "z"} {
-			w.says(name, card{Stage: Empty, Replicas: 3})
+			w.says(name, nodeInfo{Stage: Empty, Replicas: 3})
 		}
 		w.startAll("a", "b", "c")
 		sleep(10 * time.Second)
@@ -265,7 +265,7 @@ func TestPlanOfANewCluster(t *testing.T) {
 			if name <= "c" {
 				stage, want = Member, "founds "+a.identity+" with [a:a b:b c:c] at level 6"
 			}
-			if c := w.cardOf(name); n.outcome() != want || c.Stage != stage || c.Identity != a.identity || c.Willing || n.HasState() != (stage == Member) {
+			if c := w.infoOf(name); n.outcome() != want || c.Stage != stage || c.Identity != a.identity || c.Willing || n.HasState() != (stage == Member) {
 				t.Errorf("%s %s, want %q; it says %+v", name, n.outcome(), want, c)
 			}
 		}
@@ -281,11 +281,11 @@ func TestPlanOfANewCluster(t *testing.T) {
 // Only valid answers of different nodes count for a proposer, and it takes no part of its plan from an invalid
 // answer.
 func TestAnswersThatDoNotCount(t *testing.T) {
-	for name, c := range map[string]card{"a second address": {Node: "b"}, "invalid traits": {Node: "c", Traits: "#"}} {
+	for name, c := range map[string]nodeInfo{"a second address": {Node: "b"}, "invalid traits": {Node: "c", Traits: "#"}} {
 		f := willing(t, "")
 		f.cfg.Voters = 3
 		f.survey = func(_ context.Context, to string, _ []byte) ([]byte, error) {
-			return json.Marshal(answer{Granted: true, Card: map[string]card{"b": {Node: "b"}, "c": c}[to]})
+			return json.Marshal(answer{Granted: true, Info: map[string]nodeInfo{"b": {Node: "b"}, "c": c}[to]})
 		}
 		if _, err := f.propose(t.Context(), groupWith("b", "c")); err == nil || !strings.Contains(err.Error(), "2 of the 3") {
 			t.Errorf("%s: %v", name, err)
@@ -298,7 +298,7 @@ func TestProposerNeedsItsOwnPromise(t *testing.T) {
 	f := willing(t, "")
 	f.cfg.Voters = 3
 	f.survey = func(_ context.Context, to string, _ []byte) ([]byte, error) {
-		return json.Marshal(answer{Granted: true, Card: card{Node: to}})
+		return json.Marshal(answer{Granted: true, Info: nodeInfo{Node: to}})
 	}
 	f.SetStage(Joining)
 	if plan, err := f.propose(t.Context(), groupWith("b", "c", "d")); err == nil {
@@ -337,7 +337,7 @@ func TestFoundersWithNewDirectories(t *testing.T) {
 // A founder begins when another node names the identity of the plan that it has accepted, which may be a
 // proposer that is no founder. It founds no other cluster with that plan.
 func TestFounderLearnsThatItsPlanIsAgreed(t *testing.T) {
-	for want, other := range map[string]card{
+	for want, other := range map[string]nodeInfo{
 		"founds plan with [a:] at level 0": {Stage: Joining, Identity: "plan"},
 		"joins other":                      {Stage: Member, Identity: "other"},
 		"":                                 {Stage: Joining, Identity: "other"},
@@ -370,7 +370,7 @@ func TestProposerLearnsTheNewestBallot(t *testing.T) {
 func TestProposerWaitsAfterAFailure(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for _, name := range []string{"b", "c"} {
-			w.says(name, card{Stage: Empty, Replicas: 3, Willing: true}) // and grants nothing
+			w.says(name, nodeInfo{Stage: Empty, Replicas: 3, Willing: true}) // and grants nothing
 		}
 		a := w.start("a")
 		sleep(13 * time.Second)

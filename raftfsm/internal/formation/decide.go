@@ -30,15 +30,15 @@ const listAllAdvice = "let Discover list this node with its cluster port, also b
 
 // other is a node that has answered at an address.
 type other struct {
-	card
+	nodeInfo
 	at string
 }
 
 // othersLocked lists the other processes that answer, each once, sorted by name.
 func (f *Finder) othersLocked() (others []other) {
-	for addr, p := range f.places {
-		if p.card != nil && p.card.Process != f.process {
-			others = append(others, other{*p.card, addr})
+	for addr, p := range f.endpoints {
+		if p.info != nil && p.info.Process != f.process {
+			others = append(others, other{*p.info, addr})
 		}
 	}
 	slices.SortFunc(others, func(a, b other) int {
@@ -49,7 +49,7 @@ func (f *Finder) othersLocked() (others []other) {
 
 // silentLocked lists the discovered addresses that do not answer, with the reason for each.
 func (f *Finder) silentLocked() (silent []string) {
-	for addr, p := range f.places {
+	for addr, p := range f.endpoints {
 		if f.isSilentLocked(p) && !p.hasOtherSecrets() {
 			silent = append(silent, p.describeSilence(addr))
 		}
@@ -58,27 +58,27 @@ func (f *Finder) silentLocked() (silent []string) {
 	return silent
 }
 
-func (f *Finder) isSilentLocked(p *place) bool {
-	return p.card == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster)
+func (f *Finder) isSilentLocked(p *endpoint) bool {
+	return p.info == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster)
 }
 
-func (p *place) hasOtherSecrets() bool { return errors.As(p.err, new(*mesh.SecretError)) }
+func (p *endpoint) hasOtherSecrets() bool { return errors.As(p.err, new(*mesh.SecretError)) }
 
-func (p *place) describeSilence(addr string) string {
+func (p *endpoint) describeSilence(addr string) string {
 	return fmt.Sprintf("%s (%v)", addr, cmp.Or(p.err, errors.New("no answer yet")))
 }
 
-// awaitedLocked lists the addresses at which the old cluster may be, except those that were first seen silent more than patience ago.
-// It notes that time for new ones.
-func (f *Finder) awaitedLocked(patience time.Duration) (awaited []string) {
-	for addr, p := range f.places {
+// awaitedLocked lists the addresses at which the old cluster may be, except those that have been silent for longer than
+// timeout. It notes that time for new ones.
+func (f *Finder) awaitedLocked(timeout time.Duration) (awaited []string) {
+	for addr, p := range f.endpoints {
 		if !f.isSilentLocked(p) {
 			continue
 		}
 		if f.silentSince[addr].IsZero() {
 			f.silentSince[addr] = time.Now()
 		}
-		if time.Since(f.silentSince[addr]) < patience {
+		if time.Since(f.silentSince[addr]) < timeout {
 			awaited = append(awaited, p.describeSilence(addr))
 		}
 	}
@@ -93,7 +93,7 @@ func (f *Finder) stateSeenLocked() string {
 			return fmt.Sprintf("node %q at %s has state, or knows a node that has", o.Node, o.at)
 		}
 	}
-	for addr, p := range f.places {
+	for addr, p := range f.endpoints {
 		var wrong *mesh.SecretError
 		if errors.As(p.err, &wrong) && wrong.PeerHasState {
 			return fmt.Sprintf("a node at %s has state, and other secrets (%s)", addr, mesh.SecretAdvice)
@@ -105,10 +105,10 @@ func (f *Finder) stateSeenLocked() string {
 	return ""
 }
 
-// doubtLocked says why there may be a cluster that this node has not seen, "" if it has looked enough.
-// It waits for each silent address for patience.
-func (f *Finder) doubtLocked(patience time.Duration) string {
-	awaited := f.awaitedLocked(patience)
+// whyClusterMayExistLocked says why there may be a cluster that this node has not seen, "" if it has searched enough.
+// It waits up to timeout for each silent address.
+func (f *Finder) whyClusterMayExistLocked(timeout time.Duration) string {
+	awaited := f.awaitedLocked(timeout)
 	if f.answeredAt.IsZero() {
 		return fmt.Sprintf("Discover has not answered (%v)", cmp.Or(f.discoverErr, context.DeadlineExceeded))
 	}
@@ -118,7 +118,7 @@ func (f *Finder) doubtLocked(patience time.Duration) string {
 		}
 	}
 	if len(awaited) > 0 {
-		return fmt.Sprintf("the old cluster may be at %s; each new address has %v to answer", strings.Join(awaited, ", "), patience)
+		return fmt.Sprintf("the old cluster may be at %s; each new address has %v to answer", strings.Join(awaited, ", "), timeout)
 	}
 	if time.Since(f.answeredAt) < searchTime {
 		return "it has only begun to look for a cluster"
@@ -131,7 +131,7 @@ func (f *Finder) obstacleLocked() string {
 	if f.stage != Empty || f.cfg.Replicas == 0 {
 		return "this node can only join a cluster"
 	}
-	if reason := cmp.Or(f.stateSeenLocked(), f.doubtLocked(f.cfg.Patience)); reason != "" {
+	if reason := cmp.Or(f.stateSeenLocked(), f.whyClusterMayExistLocked(f.cfg.SilenceTimeout)); reason != "" {
 		return reason
 	}
 	if f.foundSelfAt.IsZero() {
@@ -151,8 +151,8 @@ func (f *Finder) Describe() string {
 	for _, o := range f.othersLocked() {
 		found = append(found, fmt.Sprintf("%q at %s (%s)", o.Node, o.at, o.Stage))
 	}
-	for _, addr := range slices.Sorted(maps.Keys(f.places)) {
-		if p := f.places[addr]; p.hasOtherSecrets() {
+	for _, addr := range slices.Sorted(maps.Keys(f.endpoints)) {
+		if p := f.endpoints[addr]; p.hasOtherSecrets() {
 			found = append(found, fmt.Sprintf("a node at %s that has other secrets (%v)", addr, p.err))
 		}
 	}
@@ -160,8 +160,8 @@ func (f *Finder) Describe() string {
 	if silent := f.silentLocked(); len(silent) > 0 {
 		text += "; no answer from " + strings.Join(silent, ", ")
 	}
-	for _, addr := range slices.Sorted(maps.Keys(f.places)) {
-		if errors.Is(f.places[addr].err, mesh.ErrCluster) {
+	for _, addr := range slices.Sorted(maps.Keys(f.endpoints)) {
+		if errors.Is(f.endpoints[addr].err, mesh.ErrCluster) {
 			text += fmt.Sprintf("; the node at %s has another Cluster.ID", addr)
 		}
 	}
@@ -241,7 +241,7 @@ func (f *Finder) awaitChange(ctx context.Context) bool {
 // clusterFound returns the identity of the cluster that this node has to begin in. Among two clusters it
 // does not choose.
 func (f *Finder) clusterFound() (identity string, found bool) {
-	f.promising.Lock() // so that no promise follows the sight of a member
+	f.promising.Lock() // so that the node gives no promise after it has seen a member
 	defer f.promising.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -263,8 +263,8 @@ func (f *Finder) clusterFound() (identity string, found bool) {
 		return "", false
 	}
 	f.ambiguous.Forget()
-	for _, p := range f.places {
-		unasked := p.card == nil && p.err == nil
+	for _, p := range f.endpoints {
+		unasked := p.info == nil && p.err == nil
 		if unasked && (p.askedAt.IsZero() || time.Since(p.askedAt) < answersAwaited) {
 			return "", false
 		}
@@ -297,29 +297,29 @@ func (f *Finder) begin(identity string) *Plan {
 	return &accepted.Plan
 }
 
-// AwaitGrowth is for the directory of a single process. It returns nil when that may become the first
-// member, and ErrOthersHaveState if there is a cluster or another such directory. It waits for silent
-// addresses for patience. Run must be running.
-func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error {
+// AwaitGrowth is for the directory of a single process. It returns nil when that may become the first member, and
+// ErrOthersHaveState if there is a cluster or another such directory. It waits up to timeout for silent addresses. Run
+// must be running.
+func (f *Finder) AwaitGrowth(ctx context.Context, timeout time.Duration) error {
 	f.SetStage(Growing)
 	for {
 		f.mu.Lock()
 		state := f.stateSeenLocked()
-		doubt := f.doubtLocked(patience)
+		reason := f.whyClusterMayExistLocked(timeout)
 		f.mu.Unlock()
 		switch {
 		case state != "":
 			// Keep answering for a moment, so that another growing node sees this one and refuses, too.
 			// Otherwise chance decides whose state is kept.
 			select {
-			case <-time.After(3 * eagerEvery):
+			case <-time.After(3 * fastInterval):
 			case <-ctx.Done():
 			}
 			return fmt.Errorf("%w: %s", ErrOthersHaveState, state)
-		case doubt == "":
+		case reason == "":
 			return nil
 		case !f.awaitChange(ctx):
-			return fmt.Errorf("%s: %w", doubt, ctx.Err())
+			return fmt.Errorf("%s: %w", reason, ctx.Err())
 		}
 	}
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// TestPatienceCountsForEachAddress: also for one that Discover names late, but only once for one that
+// TestSilenceTimeoutCountsForEachAddress: also for one that Discover names late, but only once for one that
 // comes and goes.
-func TestPatienceCountsForEachAddress(t *testing.T) {
+func TestSilenceTimeoutCountsForEachAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := willing(t, "")
-		f.cfg.Patience = 30 * time.Second
+		f.cfg.SilenceTimeout = 30 * time.Second
 		waitsFor := func(addr string) bool {
 			f.cfg.Discover = func(context.Context) ([]string, error) { return []string{addr}, nil }
-			clear(f.places)
+			clear(f.endpoints)
 			f.discover(t.Context())
 			return strings.Contains(f.obstacleLocked(), addr)
 		}
@@ -46,26 +46,26 @@ func TestPatienceCountsForEachAddress(t *testing.T) {
 func TestWhatKeepsNodesFromForming(t *testing.T) {
 	const soon, patient, never = 5 * time.Second, 32 * time.Second, 0
 	for name, c := range map[string]struct {
-		card    card
+		info    nodeInfo
 		err     error
 		formsBy time.Duration
 		reason  string
 		clashes int // warnings about a node name
 	}{
-		"a node that only joins":          {card: card{Stage: Empty}, formsBy: soon},
+		"a node that only joins":          {info: nodeInfo{Stage: Empty}, formsBy: soon},
 		"a node of another cluster":       {err: mesh.ErrCluster, formsBy: soon},
 		"a silent address":                {err: errSilent, formsBy: patient},
 		"no state behind another secret":  {err: &mesh.SecretError{}, formsBy: patient},
 		"state behind another secret":     {err: &mesh.SecretError{PeerHasState: true}, formsBy: never, reason: "has state, and other secrets"},
-		"a node that opens":               {card: card{Stage: Opening}, formsBy: never, reason: `"x" at x is still opening`},
-		"a node in an unknown stage":      {card: card{Stage: "new"}, formsBy: never, reason: "still opening"},
-		"a node that joins":               {card: card{Stage: Joining}, formsBy: never, reason: `"x" at x has state, or knows`},
-		"a single process that grows":     {card: card{Stage: Growing}, formsBy: never, reason: `"x" at x has state, or knows`},
-		"a node with the name of another": {card: card{Node: "b", Stage: Empty, Replicas: 3}, formsBy: never, reason: `two processes have the node name "b"`, clashes: 1},
+		"a node that opens":               {info: nodeInfo{Stage: Opening}, formsBy: never, reason: `"x" at x is still opening`},
+		"a node in an unknown stage":      {info: nodeInfo{Stage: "new"}, formsBy: never, reason: "still opening"},
+		"a node that joins":               {info: nodeInfo{Stage: Joining}, formsBy: never, reason: `"x" at x has state, or knows`},
+		"a single process that grows":     {info: nodeInfo{Stage: Growing}, formsBy: never, reason: `"x" at x has state, or knows`},
+		"a node with the name of another": {info: nodeInfo{Node: "b", Stage: Empty, Replicas: 3}, formsBy: never, reason: `two processes have the node name "b"`, clashes: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.says("x", c.card)
+				w.says("x", c.info)
 				if c.err != nil {
 					w.fails("x", c.err)
 				}
@@ -134,26 +134,26 @@ func TestQuestionOfAMemberDelaysAFormation(t *testing.T) {
 			after   time.Duration
 			willing bool
 		}{{Empty, 0, true}, {Member, 0, false}, {Joining, memoryTime - time.Second, false}, {Member, memoryTime + time.Second, true}} {
-			w.ask("a", question{From: card{Node: "x", Stage: c.from}})
+			w.ask("a", question{From: nodeInfo{Node: "x", Stage: c.from}})
 			sleep(c.after)
-			if w.cardOf("a").Willing != c.willing {
+			if w.infoOf("a").Willing != c.willing {
 				t.Errorf("%+v: it says the opposite", c)
 			}
 		}
 	})
 }
 
-// An address that has answered and falls silent gets the whole patience again.
-func TestPatienceBeginsAgainAfterAnAnswer(t *testing.T) {
+// An address that has answered and falls silent gets the whole SilenceTimeout again.
+func TestSilenceTimeoutBeginsAgainAfterAnAnswer(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.fails("x", errSilent)
 		w.start("a")
 		sleep(29 * time.Second)
-		w.says("x", card{Stage: Empty})
+		w.says("x", nodeInfo{Stage: Empty})
 		sleep(2 * time.Second)
 		w.fails("x", errSilent)
 		sleep(28 * time.Second)
-		if w.cardOf("a").Willing {
+		if w.infoOf("a").Willing {
 			t.Error("it has not waited")
 		}
 	})
@@ -170,17 +170,17 @@ func TestErrorNamesTheSilentAddresses(t *testing.T) {
 // Only an address that Discover has named lately may be that of the old cluster.
 func TestSilentAddressThatIsNotDiscovered(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.says("x", card{Stage: Empty, Knows: []string{"rumor", "gone"}})
+		w.says("x", nodeInfo{Stage: Empty, Knows: []string{"rumor", "gone"}})
 		w.fails("gone", errSilent)
 		w.start("a")
 		sleep(time.Second)
 		w.unlist("gone")
 		sleep(memoryTime - time.Second)
-		if w.cardOf("a").Willing {
+		if w.infoOf("a").Willing {
 			t.Error("one answer without the address was enough")
 		}
 		sleep(3 * time.Second)
-		if !w.cardOf("a").Willing {
+		if !w.infoOf("a").Willing {
 			t.Error("it still waits")
 		}
 	})
@@ -193,15 +193,15 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 		warns  int
 	}{
 		"a member":                   {func(w *world) {}, "joins one, joins one", 0},
-		"one of an unknown identity": {func(w *world) { w.says("y", card{Stage: Member}) }, "joins one, joins one", 0},
+		"one of an unknown identity": {func(w *world) { w.says("y", nodeInfo{Stage: Member}) }, "joins one, joins one", 0},
 		"an address is down":         {func(w *world) { w.fails("y", errSilent) }, "joins one, joins one", 0},
 		"an address is slow":         {func(w *world) { w.hangs("y") }, ", joins one", 0},
-		"a second cluster":           {func(w *world) { w.says("y", card{Stage: Member, Identity: "two"}) }, ", ", 1},
+		"a second cluster":           {func(w *world) { w.says("y", nodeInfo{Stage: Member, Identity: "two"}) }, ", ", 1},
 		"an older release":           {func(w *world) { w.fails("x", &mesh.OlderError{Node: "x"}) }, "joins , joins ", 0},
-		"a node that joins":          {func(w *world) { w.says("x", card{Stage: Joining, Identity: "one"}) }, ", ", 0},
+		"a node that joins":          {func(w *world) { w.says("x", nodeInfo{Stage: Joining, Identity: "one"}) }, ", ", 0},
 	} {
 		inWorld(t, func(w *world) {
-			w.says("x", card{Stage: Member, Identity: "one"})
+			w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 			c.others(w)
 			a := w.start("a")
 			sleep(50 * time.Millisecond)
@@ -218,7 +218,7 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 // A node that has seen a member gives no promise until it restarts, also when no member answers any more.
 func TestNodeThatHasSeenAMemberNeverForms(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.says("x", card{Stage: Member, Identity: "one"})
+		w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 		w.hangs("y") // so that it does not join at once
 		a := w.start("a", func(cfg *Config) { cfg.Replicas = 1 })
 		sleep(time.Millisecond)
@@ -233,15 +233,15 @@ func TestNodeThatHasSeenAMemberNeverForms(t *testing.T) {
 func TestGrowth(t *testing.T) {
 	for stage, want := range map[Stage]error{Empty: nil, Opening: context.DeadlineExceeded, Growing: ErrOthersHaveState, Member: ErrOthersHaveState} {
 		inWorld(t, func(w *world) {
-			w.says("x", card{Stage: stage})
+			w.says("x", nodeInfo{Stage: stage})
 			a := w.run("a")
 			ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
 			defer cancel()
 			began, err := time.Now(), a.AwaitGrowth(ctx, time.Second)
-			if !errors.Is(err, want) || err == nil && time.Since(began) < searchTime || w.cardOf("a").Stage != Growing {
+			if !errors.Is(err, want) || err == nil && time.Since(began) < searchTime || w.infoOf("a").Stage != Growing {
 				t.Errorf("next to a node that is %s: %v after %v", stage, err, time.Since(began))
 			}
-			if stage == Growing && time.Since(began) <= 2*eagerEvery {
+			if stage == Growing && time.Since(began) <= 2*fastInterval {
 				t.Errorf("it has given up after %v, before the other is sure to have asked", time.Since(began))
 			}
 		})
@@ -271,10 +271,10 @@ func TestDescribe(t *testing.T) {
 		want("discovered no other node; no discovered address is that of this node; " + listAllAdvice + ", or set Cluster.Advertise")
 		w.list("a")
 		for _, addr := range []string{"f", "e", "d", "c"} {
-			w.says(addr, card{Stage: Empty})
+			w.says(addr, nodeInfo{Stage: Empty})
 			w.fails(addr+addr, errSilent)
 		}
-		w.says("c2", card{Node: "c", Process: "c", Stage: Empty})
+		w.says("c2", nodeInfo{Node: "c", Process: "c", Stage: Empty})
 		const found = `discovered "c" at c (empty), "d" at d (empty), "e" at e (empty), "f" at f (empty); no answer from cc (silent), dd (silent), ee (silent), ff (silent)`
 		want(found)
 		failure.Store(&errSilent)

@@ -1,8 +1,8 @@
 // Package formation finds the other nodes of a cluster, and decides how a node without state begins: it
 // joins a cluster, or forms one with other empty nodes.
 //
-// Addresses come from a source that may be late, partial, stale or empty. So they are only hints. A node
-// asks each address for its card, which also names the addresses that answer there.
+// Addresses come from a source that may be late, partial, stale or empty. So they are only hints. A node asks each
+// address for its node info, which also lists the addresses at which that node has found others.
 //
 // # Never two clusters
 //
@@ -12,7 +12,7 @@
 //     fewer). Any two such groups have a node in common.
 //  3. The nodes agree by single-decree Paxos, and write each promise to disk before they give it. So all
 //     groups arrive at the same Plan, also if nodes restart or propose at the same time.
-//  4. A node gives no promise while a discovered address has been silent for less than Config.Patience.
+//  4. A node gives no promise while a discovered address has been silent for less than Config.SilenceTimeout.
 //
 // Rules 2 and 3 apply whatever the addresses say, as long as at most Config.Replicas directories take part.
 // A further group of empty nodes is stopped only by rules 1 and 4: it forms a second cluster if for

@@ -25,11 +25,11 @@ type Config struct {
 	// Replicas is how many nodes there are to be, and Voters how many of them found the cluster. With 0
 	// replicas, the node only joins.
 	Replicas, Voters int
-	// Patience is how long a silent address delays a formation.
-	Patience time.Duration
-	Logger   *slog.Logger
-	Mesh     *mesh.Mesh
-	Discover func(context.Context) ([]string, error)
+	// SilenceTimeout is how long a silent address delays a formation.
+	SilenceTimeout time.Duration
+	Logger         *slog.Logger
+	Mesh           *mesh.Mesh
+	Discover       func(context.Context) ([]string, error)
 	// Advertise is the node's own address. If it is "", the node finds that out.
 	Advertise string
 	// GuessAddr returns where the node probably is, or "". It may be nil.
@@ -43,21 +43,22 @@ type Config struct {
 }
 
 const (
-	// A node looks for the others every eagerEvery while it has no leader. Otherwise it looks every
-	// calmEvery, so that empty nodes hear of the cluster even if their own answers leave it out.
-	eagerEvery = 500 * time.Millisecond
-	calmEvery  = 2 * time.Second
-	// searchTime is how long a node looks for a cluster before it begins one. It exceeds calmEvery.
+	// A node looks for the others every fastInterval until it is settled: it has a leader, and knows its own address.
+	// Then it looks every slowInterval, so that empty nodes hear of the cluster even if their own Discover leaves it
+	// out.
+	fastInterval = 500 * time.Millisecond
+	slowInterval = 2 * time.Second
+	// searchTime is how long a node looks for a cluster before it begins one. It exceeds slowInterval.
 	searchTime = 2500 * time.Millisecond
 	// memoryTime is how long an address counts after it was last named, because answers may be partial.
 	memoryTime      = 5 * time.Second
 	discoverTimeout = 15 * time.Second
 	askTimeout      = 3 * time.Second
-	// A card names at most knowsMax addresses, of at most addrMax bytes. A node takes addresses from
-	// cards only while it has fewer than placesMax.
-	knowsMax  = 128
-	addrMax   = 255
-	placesMax = 1024
+	// A nodeInfo lists at most knowsMax addresses, of at most addrMax bytes. A node takes addresses from other nodes
+	// only while it has fewer than endpointsMax.
+	knowsMax     = 128
+	addrMax      = 255
+	endpointsMax = 1024
 )
 
 // Finder looks for the other nodes, and answers those that look for this one.
@@ -74,13 +75,13 @@ type Finder struct {
 	mu           sync.Mutex
 	stage        Stage
 	identity     string // of the cluster that this node has decided to form or join
-	places       map[string]*place
+	endpoints    map[string]*endpoint
 	discoverErr  error
 	answeredAt   time.Time            // when Discover first succeeded
 	lastAnswerAt time.Time            // and when it last did
 	foundSelfAt  time.Time            // when an address first led to this node
-	ownMerit     merit                // of its own address
-	silentSince  map[string]time.Time // by address, during a start; it outlasts a place that partial answers leave out
+	ownScore     addrScore            // of its own address
+	silentSince  map[string]time.Time // by address, during a start; it outlasts an endpoint that Discover leaves out for a while
 	heardOfState time.Time            // when a node that knows of state last asked this one
 
 	promising sync.Mutex // locked while promises change; taken before mu
@@ -89,22 +90,22 @@ type Finder struct {
 	highestRound uint64 // of the ballots that others have promised; only Await uses it
 }
 
-// place is an address at which a node may be.
-type place struct {
+// An endpoint has what is known about an address at which a node may be.
+type endpoint struct {
 	discoveredAt time.Time // when Discover last returned it
 	namedAt      time.Time // when anybody last named it, or it answered
 	askedAt      time.Time
 	asking       bool
-	claimed      bool  // a node that has answered at another address calls this address its own
-	reachesSelf  bool  // another node has reached this node at this address
-	card         *card // its newest answer; nil if that was an error, or if there is none yet
+	claimed      bool      // a node that has answered at another address calls this address its own
+	reachesSelf  bool      // another node has reached this node at this address
+	info         *nodeInfo // its newest answer; nil if that was an error, or if there is none yet
 	err          error
 }
 
 // New returns a Finder in the stage Opening.
 func New(cfg Config) *Finder {
 	f := &Finder{
-		cfg: cfg, process: rand.Text(), began: time.Now(), survey: cfg.Mesh.Survey, stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
+		cfg: cfg, process: rand.Text(), began: time.Now(), survey: cfg.Mesh.Survey, stage: Opening, endpoints: map[string]*endpoint{}, silentSince: map[string]time.Time{},
 		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
 	f.discoverFails.Patience = 10 * time.Second
@@ -139,15 +140,15 @@ func (f *Finder) Run(ctx context.Context) {
 		for _, addr := range f.dueAddresses() {
 			tasks.Go(func() {
 				a, err := f.ask(ctx, addr, question{})
-				f.noteAnswer(addr, a.Card, err)
+				f.noteAnswer(addr, a.Info, err)
 			})
 		}
 	}
 }
 
-// LookForForeigners checks once whether another cluster answers at the discovered addresses that no member has. It
+// LookForOtherCluster checks once whether another cluster answers at the discovered addresses that no member has. It
 // is for a node that does not call Run.
-func (f *Finder) LookForForeigners(ctx context.Context) {
+func (f *Finder) LookForOtherCluster(ctx context.Context) {
 	addrs, _ := f.cfg.Discover(ctx) // the next call tries again
 	members, _ := f.cfg.Members()
 	var asking sync.WaitGroup
@@ -158,7 +159,7 @@ func (f *Finder) LookForForeigners(ctx context.Context) {
 		}
 		asking.Go(func() {
 			if a, err := f.ask(ctx, addr, question{}); err == nil {
-				_ = f.checkCluster(a.Card, addr)
+				_ = f.checkCluster(a.Info, addr)
 			}
 		})
 	}
@@ -166,9 +167,9 @@ func (f *Finder) LookForForeigners(ctx context.Context) {
 
 // pause waits until it is time to look again, and reports false if ctx has ended.
 func (f *Finder) pause(ctx context.Context, early <-chan struct{}) bool {
-	every := eagerEvery
-	if _, calm := f.members(); calm {
-		every = calmEvery
+	every := fastInterval
+	if _, settled := f.members(); settled {
+		every = slowInterval
 	}
 	select {
 	case <-time.After(every):
@@ -178,8 +179,8 @@ func (f *Finder) pause(ctx context.Context, early <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
-// members returns the addresses of the members, and whether this node lacks nothing.
-func (f *Finder) members() (addrs []string, calm bool) {
+// members returns the addresses of the members, and whether this node has a leader and knows its own address.
+func (f *Finder) members() (addrs []string, settled bool) {
 	addrs, hasLeader := f.cfg.Members()
 	return addrs, hasLeader && f.ownAddr() != ""
 }
@@ -212,14 +213,14 @@ func (f *Finder) discover(ctx context.Context) {
 }
 
 // nameLocked notes that a node may be at an address. It returns nil if that cannot be one.
-func (f *Finder) nameLocked(addr string) *place {
+func (f *Finder) nameLocked(addr string) *endpoint {
 	if addr == "" || len(addr) > addrMax {
 		return nil
 	}
-	p := f.places[addr]
+	p := f.endpoints[addr]
 	if p == nil {
-		p = &place{}
-		f.places[addr] = p
+		p = &endpoint{}
+		f.endpoints[addr] = p
 		signal(f.found)
 	}
 	p.namedAt = time.Now()
@@ -229,7 +230,7 @@ func (f *Finder) nameLocked(addr string) *place {
 // hearLocked notes the addresses that another node has named.
 func (f *Finder) hearLocked(addrs ...string) {
 	for _, addr := range addrs {
-		if len(f.places) < placesMax {
+		if len(f.endpoints) < endpointsMax {
 			f.nameLocked(addr)
 		}
 	}
@@ -238,21 +239,21 @@ func (f *Finder) hearLocked(addrs ...string) {
 // dueAddresses returns the addresses to ask now, and forgets the addresses that nobody names any more. A node with a
 // leader does not ask members, unless a member has answered at another address than its own.
 func (f *Finder) dueAddresses() (due []string) {
-	members, calm := f.members()
+	members, settled := f.members()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !calm {
+	if !settled {
 		f.hearLocked(members...)
 	}
 	f.hearLocked(f.candidateLocked())
-	for addr, p := range f.places {
+	for addr, p := range f.endpoints {
 		switch {
 		case p.asking:
 		case time.Since(p.namedAt) > memoryTime && !f.isLatestAnswerLocked(p):
-			delete(f.places, addr)
-		case time.Since(p.askedAt) < eagerEvery:
-		case calm && slices.Contains(members, addr) && !p.claimed:
-		case p.card != nil && p.card.Process == f.process:
+			delete(f.endpoints, addr)
+		case time.Since(p.askedAt) < fastInterval:
+		case settled && slices.Contains(members, addr) && !p.claimed:
+		case p.info != nil && p.info.Process == f.process:
 		default:
 			p.asking = true
 			p.askedAt = time.Now()
@@ -264,15 +265,15 @@ func (f *Finder) dueAddresses() (due []string) {
 
 // isLatestAnswerLocked reports whether an address is in the newest answer of Discover, or shortly before
 // it. It counts until there is a newer one, however late that comes.
-func (f *Finder) isLatestAnswerLocked(p *place) bool {
+func (f *Finder) isLatestAnswerLocked(p *endpoint) bool {
 	return !p.discoveredAt.IsZero() && f.lastAnswerAt.Sub(p.discoveredAt) <= memoryTime
 }
 
-// ask sends a question with this node's card to an address.
+// ask sends a question with this node's info to an address.
 func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Mesh.Stretch(askTimeout))
 	defer cancel()
-	q.From = f.card()
+	q.From = f.ownInfo()
 	q.To = addr
 	text, err := json.Marshal(q)
 	if err != nil {
@@ -280,7 +281,7 @@ func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, er
 	}
 	text, err = f.survey(ctx, addr, text)
 	if older := (*mesh.OlderError)(nil); errors.As(err, &older) { // it forms no cluster with this node, but may be in one
-		return answer{Card: card{Node: older.Node, Process: older.Node, Stage: Member}}, nil
+		return answer{Info: nodeInfo{Node: older.Node, Process: older.Node, Stage: Member}}, nil
 	}
 	if err != nil {
 		return a, err
@@ -290,27 +291,27 @@ func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, er
 }
 
 // noteAnswer notes who has answered at an address, or why nobody has.
-func (f *Finder) noteAnswer(addr string, c card, err error) {
+func (f *Finder) noteAnswer(addr string, c nodeInfo, err error) {
 	if err == nil {
 		err = f.checkCluster(c, addr)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	defer signal(f.changed)
-	p := f.places[addr]
+	p := f.endpoints[addr]
 	p.asking = false
-	p.card = nil
+	p.info = nil
 	p.err = err
 	if err != nil {
 		return
 	}
-	p.card = &c
+	p.info = &c
 	p.namedAt = time.Now()
 	delete(f.silentSince, addr)
 	if c.Process != f.process && c.Addr != addr {
 		f.hearLocked(c.Addr)
-		if f.places[c.Addr] != nil {
-			f.places[c.Addr].claimed = true
+		if f.endpoints[c.Addr] != nil {
+			f.endpoints[c.Addr].claimed = true
 		}
 	}
 	switch {
@@ -324,9 +325,10 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	}
 }
 
-// checkCluster returns an error for the card of another cluster, and tells the mesh of such a foreigner. Another
-// epoch is no error, because a survivor must connect to enter a recovery, or to learn that it was left behind.
-func (f *Finder) checkCluster(c card, addr string) error {
+// checkCluster returns an error if the node belongs to another cluster, and reports its address to the mesh. A node of
+// another epoch is reported, too. But that is no error, because a survivor must connect to enter a recovery, or to
+// learn that it was left behind.
+func (f *Finder) checkCluster(c nodeInfo, addr string) error {
 	err := f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
 	if err == nil && f.epoch().Compare(c.Epoch) != mesh.Same {
 		f.cfg.Mesh.NoteForeigner(c.Node, addr)
@@ -342,32 +344,32 @@ func (f *Finder) epoch() mesh.Epoch {
 }
 
 // reachedAt returns the address that a node names as its own, or else the one at which it has answered.
-func (c *card) reachedAt(addr string) string {
+func (c *nodeInfo) reachedAt(addr string) string {
 	if c.Addr != "" && len(c.Addr) <= addrMax {
 		return c.Addr
 	}
 	return addr
 }
 
-// card returns what this node says about itself.
-func (f *Finder) card() card {
+// ownInfo returns what this node says about itself.
+func (f *Finder) ownInfo() nodeInfo {
 	identity := f.cfg.Identity()
 	epoch := f.epoch()
-	members, calm := f.members()
+	members, settled := f.members()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := card{
+	c := nodeInfo{
 		Node: f.cfg.Node, Process: f.process, Addr: f.ownAddr(), Stage: f.stage, Identity: identity, Epoch: epoch,
 		Traits: f.cfg.Traits, Zone: f.cfg.Zone, Level: f.cfg.Level, Replicas: f.cfg.Replicas, Willing: f.obstacleLocked() == "",
 	}
 	if c.Identity == "" {
 		c.Identity = f.identity
 	}
-	if calm { // it does not ask these, but its leader keeps them up to date
+	if settled { // it does not ask these, but its leader keeps them up to date
 		c.Knows = members
 	}
-	for addr, p := range f.places {
-		if p.card != nil && !slices.Contains(c.Knows, addr) {
+	for addr, p := range f.endpoints {
+		if p.info != nil && !slices.Contains(c.Knows, addr) {
 			c.Knows = append(c.Knows, addr)
 		}
 	}
@@ -383,8 +385,8 @@ func (f *Finder) Answer(text []byte) ([]byte, error) {
 	}
 	if q.From.Process != f.process && f.checkCluster(q.From, q.From.Addr) == nil {
 		f.mu.Lock()
-		f.hearLocked(q.From.Addr, q.To) // To may be this node's own address, which its own answers lack
-		if p := f.places[q.To]; p != nil {
+		f.hearLocked(q.From.Addr, q.To) // To may be this node's own address, which its own Discover leaves out
+		if p := f.endpoints[q.To]; p != nil {
 			p.reachesSelf = true
 			f.considerOwnLocked(q.To)
 		}

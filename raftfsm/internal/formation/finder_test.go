@@ -18,7 +18,7 @@ func inCluster(identity string) func(*Config) {
 	return func(cfg *Config) { cfg.Identity = func() string { return identity } }
 }
 
-// Each node learns the rest from the cards and the questions of the others, also its own address.
+// Each node learns the rest from the answers and the questions of the others, also its own address.
 func TestNodesWithPartialAnswersForm(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for name, addrs := range map[string][]string{"a": nil, "b": {"a"}, "c": {"b"}, "d": {"c", "d"}} {
@@ -26,8 +26,8 @@ func TestNodesWithPartialAnswersForm(t *testing.T) {
 		}
 		sleep(8 * time.Second)
 		for _, name := range []string{"a", "b", "c"} {
-			if got := w.node(name).outcome(); !strings.Contains(got, "with [a: b: c:]") || w.cardOf(name).Addr != name {
-				t.Errorf("%s %q, and says %+v", name, got, w.cardOf(name))
+			if got := w.node(name).outcome(); !strings.Contains(got, "with [a: b: c:]") || w.infoOf(name).Addr != name {
+				t.Errorf("%s %q, and says %+v", name, got, w.infoOf(name))
 			}
 		}
 	})
@@ -39,8 +39,8 @@ func TestNodeKeepsTheFirstOfItsAddresses(t *testing.T) {
 		sleep(2 * time.Second)
 		w.serve("alias", func(_ context.Context, text []byte) ([]byte, error) { return a.Answer(text) })
 		sleep(time.Second + time.Second/2)
-		if w.cardOf("a").Addr != "a" || a.outcome() == "" {
-			t.Errorf("it %q, and says %+v", a.outcome(), w.cardOf("a"))
+		if w.infoOf("a").Addr != "a" || a.outcome() == "" {
+			t.Errorf("it %q, and says %+v", a.outcome(), w.infoOf("a"))
 		}
 	})
 }
@@ -50,8 +50,8 @@ func TestNodeKeepsTheFirstOfItsAddresses(t *testing.T) {
 func TestWhomANodeAsks(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var hasLeader atomic.Bool
-		w.says("member", card{Stage: Member})
-		w.says("new", card{Stage: Empty})
+		w.says("member", nodeInfo{Stage: Member})
+		w.says("new", nodeInfo{Stage: Empty})
 		w.hangs("slow")
 		w.fails("gone", errSilent)
 		w.run("a", func(cfg *Config) {
@@ -60,7 +60,7 @@ func TestWhomANodeAsks(t *testing.T) {
 		w.unlist("a")
 		want := func(when string, addrs map[string][2]int) {
 			t.Helper()
-			sleep(2*memoryTime + 2*calmEvery)
+			sleep(2*memoryTime + 2*slowInterval)
 			asked := w.askedDuring(12 * time.Second)
 			for addr, within := range addrs {
 				if n := asked[addr]; n < within[0] || n > within[1] {
@@ -68,14 +68,14 @@ func TestWhomANodeAsks(t *testing.T) {
 				}
 			}
 		}
-		eager, calm := [2]int{23, 25}, [2]int{5, 7}
-		want("without a leader", map[string][2]int{"member": eager, "unlisted": eager, "new": eager, "gone": eager, "slow": {3, 4}})
+		fast, slow := [2]int{23, 25}, [2]int{5, 7}
+		want("without a leader", map[string][2]int{"member": fast, "unlisted": fast, "new": fast, "gone": fast, "slow": {3, 4}})
 		hasLeader.Store(true)
 		w.list("a")
 		w.unlist("gone")
 		w.unlist("new") // it stays known while it answers
-		want("with a leader", map[string][2]int{"member": {}, "unlisted": {}, "a": {}, "gone": {}, "new": calm})
-		knows := w.cardOf("a").Knows
+		want("with a leader", map[string][2]int{"member": {}, "unlisted": {}, "a": {}, "gone": {}, "new": slow})
+		knows := w.infoOf("a").Knows
 		slices.Sort(knows)
 		if !slices.Equal(knows, []string{"a", "member", "new", "unlisted"}) {
 			t.Errorf("it tells others of %q", knows)
@@ -83,10 +83,10 @@ func TestWhomANodeAsks(t *testing.T) {
 	})
 }
 
-// A member needs its own address, so it goes on looking eagerly although it has a leader.
+// A member needs its own address, so it keeps the fast interval although it has a leader.
 func TestMemberLooksForItsAddress(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.says("member", card{Stage: Member})
+		w.says("member", nodeInfo{Stage: Member})
 		w.run("a", discovers(), func(cfg *Config) { cfg.Members = func() ([]string, bool) { return []string{"member"}, true } })
 		if asked := w.askedDuring(5 * time.Second); asked["member"] < 10 {
 			t.Errorf("it has asked %v", asked)
@@ -97,11 +97,11 @@ func TestMemberLooksForItsAddress(t *testing.T) {
 // A new address is asked at once, and the others no more often because of it.
 func TestNewAddressIsAskedAtOnce(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.says("x", card{Stage: Empty})
+		w.says("x", nodeInfo{Stage: Empty})
 		w.run("a")
 		sleep(1100 * time.Millisecond)
 		w.locked(func() { clear(w.asked) })
-		w.ask("a", question{From: card{Node: "new", Addr: "new"}})
+		w.ask("a", question{From: nodeInfo{Node: "new", Addr: "new"}})
 		sleep(0)
 		if fmt.Sprint(w.asked) != "map[new:1]" {
 			t.Errorf("it has asked %v", w.asked)
@@ -109,21 +109,21 @@ func TestNewAddressIsAskedAtOnce(t *testing.T) {
 	})
 }
 
-// Whatever Discover and other nodes name, the memory and the card of a node stay small.
+// Whatever Discover and other nodes name, the memory and the info of a node stay small.
 func TestAddressesAreLimited(t *testing.T) {
 	inWorld(t, func(w *world) {
 		long, many := strings.Repeat("x", addrMax+1), []string{}
-		for i := range 2 * placesMax {
+		for i := range 2 * endpointsMax {
 			many = append(many, fmt.Sprint(i))
 		}
 		for _, addr := range many[:knowsMax+1] {
-			w.says(addr, card{Stage: Empty})
+			w.says(addr, nodeInfo{Stage: Empty})
 		}
-		w.says("x", card{Stage: Member, Addr: long, Knows: many})
+		w.says("x", nodeInfo{Stage: Member, Addr: long, Knows: many})
 		a := w.run("a", discovers("", long, "x"))
 		asked := w.askedDuring(time.Millisecond)
-		if len(asked) != placesMax || asked[""]+asked[long] > 0 || len(w.cardOf("a").Knows) != knowsMax {
-			t.Errorf("it has asked %d addresses, and names %d", len(asked), len(w.cardOf("a").Knows))
+		if len(asked) != endpointsMax || asked[""]+asked[long] > 0 || len(w.infoOf("a").Knows) != knowsMax {
+			t.Errorf("it has asked %d addresses, and names %d", len(asked), len(w.infoOf("a").Knows))
 		}
 		a.Members()
 		if a.cfg.Mesh.Addr("x") != "x" {
@@ -140,13 +140,13 @@ func TestAddressesOfMembers(t *testing.T) {
 		Member:  `[older same] at "own" "older" "" ""; heard of map[of-member:true]`,
 	} {
 		inWorld(t, func(w *world) {
-			w.says("same", card{Stage: Member, Identity: "one", Addr: "own", Knows: []string{"of-member"}})
-			w.says("older", card{Stage: Member})
-			w.says("foreign", card{Stage: Member, Identity: "two", Knows: []string{"of-foreign"}})
-			w.says("empty", card{Stage: Empty, Knows: []string{"of-empty"}})
+			w.says("same", nodeInfo{Stage: Member, Identity: "one", Addr: "own", Knows: []string{"of-member"}})
+			w.says("older", nodeInfo{Stage: Member})
+			w.says("foreign", nodeInfo{Stage: Member, Identity: "two", Knows: []string{"of-foreign"}})
+			w.says("empty", nodeInfo{Stage: Empty, Knows: []string{"of-empty"}})
 			a := w.run("a", inCluster("one"))
 			a.SetStage(stage)
-			w.ask("a", question{From: card{Node: "foreign", Identity: "two", Addr: "of-question"}})
+			w.ask("a", question{From: nodeInfo{Node: "foreign", Identity: "two", Addr: "of-question"}})
 			heard := map[string]bool{}
 			for addr := range w.askedDuring(2 * time.Second) {
 				if strings.HasPrefix(addr, "of-") {
@@ -157,13 +157,13 @@ func TestAddressesOfMembers(t *testing.T) {
 			if got := fmt.Sprintf("%v at %q %q %q %q; heard of %v", a.Members(), at("same"), at("older"), at("foreign"), at("empty"), heard); got != want {
 				t.Errorf("%s:\n got %s\nwant %s", stage, got, want)
 			}
-			if c := w.cardOf("a"); c.Identity != "one" {
+			if c := w.infoOf("a"); c.Identity != "one" {
 				t.Errorf("%s: it says %+v", stage, c)
 			}
 			a.cfg.Mesh.Learn("same", "from its hello")
 			a.Members()
 			if stage == Member && at("same") != "from its hello" {
-				t.Error("an old card has replaced a newer address")
+				t.Error("old node info has replaced a newer address")
 			}
 		})
 	}
@@ -174,7 +174,7 @@ func TestMembersOfANodeThatLearnsItsIdentity(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var identity atomic.Value
 		identity.Store("")
-		w.says("x", card{Stage: Member, Identity: "one"})
+		w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 		a := w.run("a", func(cfg *Config) { cfg.Identity = func() string { return identity.Load().(string) } })
 		sleep(time.Millisecond)
 		before := a.Members()

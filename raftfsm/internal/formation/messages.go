@@ -23,8 +23,8 @@ const (
 // knowsOfState reports whether a node in this stage has state, or has seen a node that has.
 func (s Stage) knowsOfState() bool { return s == Growing || s == Joining || s == Member }
 
-// card is what a node says about itself.
-type card struct {
+// A nodeInfo is what a node says about itself.
+type nodeInfo struct {
 	Node     string         `json:"node"`
 	Process  string         `json:"process"` // random; by it a node recognizes its own address
 	Addr     string         `json:"addr"`
@@ -41,15 +41,15 @@ type card struct {
 
 // question is what a node sends to an address. With Prepare or Accept it is a step of the agreement.
 type question struct {
-	From    card      `json:"from"`
+	From    nodeInfo  `json:"from"`
 	To      string    `json:"to"` // the address that was dialed
 	Prepare *ballot   `json:"prepare,omitempty"`
 	Accept  *proposal `json:"accept,omitempty"`
 }
 
-// answer is the card of a node, and its promises after a step of the agreement.
+// answer has the info of a node, and its promises after a step of the agreement.
 type answer struct {
-	Card     card     `json:"card"`
+	Info     nodeInfo `json:"card"`
 	Granted  bool     `json:"granted"`
 	Promises promises `json:"promises"`
 }

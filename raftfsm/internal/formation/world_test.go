@@ -84,10 +84,10 @@ func (w *world) serve(addr string, answer func(context.Context, []byte) ([]byte,
 	w.locked(func() { w.at[addr], w.listed[addr] = answer, true })
 }
 
-// says gives an address a fixed card, by default with the address as the name of its node and process.
-func (w *world) says(addr string, c card) {
+// says gives an address a fixed nodeInfo, by default with the address as the name of its node and process.
+func (w *world) says(addr string, c nodeInfo) {
 	c.Node, c.Process = cmp.Or(c.Node, addr), cmp.Or(c.Process, addr)
-	text, err := json.Marshal(answer{Card: c})
+	text, err := json.Marshal(answer{Info: c})
 	w.serve(addr, func(context.Context, []byte) ([]byte, error) { return text, err })
 }
 
@@ -106,7 +106,7 @@ func (w *world) hangs(addr string) {
 func (w *world) run(name string, adjust ...func(*Config)) *node {
 	n := &node{w: w}
 	cfg := Config{
-		Node: name, Replicas: 3, Voters: 3, Patience: 30 * time.Second, Logger: slog.New(slog.NewTextHandler(n, nil)), Discover: w.discover,
+		Node: name, Replicas: 3, Voters: 3, SilenceTimeout: 30 * time.Second, Logger: slog.New(slog.NewTextHandler(n, nil)), Discover: w.discover,
 		Identity: func() string { return "" }, Members: func() ([]string, bool) { return nil, false },
 	}
 	for _, fn := range adjust {
@@ -172,7 +172,7 @@ func (w *world) ask(name string, q question) (a answer) {
 	return a
 }
 
-func (w *world) cardOf(name string) card { return w.ask(name, question{}).Card }
+func (w *world) infoOf(name string) nodeInfo { return w.ask(name, question{}).Info }
 
 // proposers returns the names of the nodes that have proposed.
 func (w *world) proposers() string {
