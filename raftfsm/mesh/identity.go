@@ -17,7 +17,7 @@ const identityLogEvery = time.Minute
 // lowerCase is the bit that makes a capital letter a small one.
 const lowerCase = 'a' - 'A'
 
-// identified returns the kind for a hello that identities follow.
+// identified returns the kind for a hello after which both sides send their identity.
 func (k Kind) identified() Kind { return k | lowerCase }
 
 // plain undoes identified, and reports whether identities follow the hello.

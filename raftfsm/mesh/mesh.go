@@ -83,7 +83,7 @@ type Mesh struct {
 	announced         map[string]string        // the address in the newest hello of each node in addrs
 	unidentified      []net.Conn               // connections without a complete hello, oldest first
 	inbound           inbound
-	foreigners        map[Foreigner]meetings
+	foreigners        map[Foreigner]sightings
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
 	secretLoggedAt    time.Time         // a node with other secrets
 	identityLoggedAt  time.Time         // a node of a cluster with another identity
@@ -99,7 +99,7 @@ func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	m := &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
 		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(), processes: map[net.Conn]process{},
-		outbound: map[net.Conn]destination{}, announced: map[string]string{}, foreigners: map[Foreigner]meetings{},
+		outbound: map[net.Conn]destination{}, announced: map[string]string{}, foreigners: map[Foreigner]sightings{},
 	}
 	maps.Copy(m.addrs, cfg.Peers)
 	return m
