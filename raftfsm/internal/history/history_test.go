@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-func TestWaterlineFreesWhatIsAskedFor(t *testing.T) {
+func TestSizeCapFreesWhatIsAskedFor(t *testing.T) {
 	chance := rand.New(rand.NewPCG(1, 1))
 	for range 1000 {
 		sizes := make([]int64, 1+chance.IntN(6))
@@ -20,7 +20,7 @@ func TestWaterlineFreesWhatIsAskedFor(t *testing.T) {
 			sum += sizes[i]
 		}
 		want := chance.Int64N(2*sum + 1)
-		line := waterline(sizes, want)
+		line := sizeCap(sizes, want)
 		for _, size := range sizes {
 			freed += max(size-line, 0)
 		}

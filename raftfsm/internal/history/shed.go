@@ -41,7 +41,7 @@ func (o *Round) Run() error {
 	for _, h := range s.jobs {
 		sizes = append(sizes, h.total())
 	}
-	keep := waterline(sizes, o.Bytes)
+	keep := sizeCap(sizes, o.Bytes)
 	ofDetails := func(h *jobHistory) int64 {
 		if s.level < command.Level8 {
 			return 0
@@ -57,8 +57,8 @@ func (o *Round) Run() error {
 	return o.shedEvents(s.events - keep)
 }
 
-// waterline returns the size to which the largest of sizes must be cut, so that the cuts add up to bytes.
-func waterline(sizes []int64, bytes int64) int64 {
+// sizeCap returns the size to which the largest of sizes must be cut, so that the cuts add up to bytes.
+func sizeCap(sizes []int64, bytes int64) int64 {
 	slices.Sort(sizes)
 	var sum int64
 	for i, size := range slices.Backward(sizes) {

@@ -71,7 +71,8 @@ func sizeOfBareKey(job string) int { return perBareKey + 2*len(job) }
 
 func sizeOfEvents(rec *store.Events) int64 { return int64(perRecord + rec.SizeVT()) }
 
-// usageBesideLedger returns what a job keeps apart from its executions. It takes the first schedules of groups for all.
+// usageBesideLedger returns what a job keeps apart from its executions. It estimates the size of all schedules of
+// groups from the first few.
 func usageBesideLedger(r *store.Reader, id string, job *store.Job, st *store.Schedule) (u Usage, err error) {
 	const schedulesSampled = 100
 	u = Usage{Job: id, Paused: st.Paused}

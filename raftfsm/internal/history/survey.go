@@ -94,7 +94,7 @@ func (s *Survey) addJob(ctx context.Context, r *store.Reader, id string, job *st
 		return err
 	}
 	h := &jobHistory{id: id, isKept: keepAll || command.HasOwnRetention(job), needed: map[string]bool{}}
-	if s.level < command.Level8 { // PruneExpired stands in for Shed, and spares more
+	if s.level < command.Level8 { // PruneExpired replaces Shed there, and keeps more
 		h.isKept = h.isKept || job.Deleted || s.level < command.Level6
 		h.keptUpTo = st.QueuedSuccessUpTo
 	}
@@ -144,11 +144,11 @@ func (s *Survey) addLedger(ctx context.Context, r *store.Reader, h *jobHistory, 
 	if err != nil {
 		return err
 	}
-	return s.spareNeeded(r, h, u)
+	return s.keepNeeded(r, h, u)
 }
 
-// spareNeeded moves the previous successes from a job's history to its usage. They are known only after the scan.
-func (s *Survey) spareNeeded(r *store.Reader, h *jobHistory, u *Usage) error {
+// keepNeeded moves the previous successes from a job's history to its usage. They are known only after the scan.
+func (s *Survey) keepNeeded(r *store.Reader, h *jobHistory, u *Usage) error {
 	for exec, isNeeded := range h.needed {
 		x, err := r.Execution(h.id, exec)
 		if err != nil {

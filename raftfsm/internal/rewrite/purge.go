@@ -20,7 +20,7 @@ func (w *Rewriter) Purge(ctx context.Context) error {
 	if err := w.node.CatchUp(ctx); err != nil {
 		return err
 	}
-	if err := w.makeWayForCopy(ctx); err != nil {
+	if err := w.dropSnapshotsForCopy(ctx); err != nil {
 		return err
 	}
 	if err := w.rewriteState(ctx); err != nil {
@@ -29,16 +29,16 @@ func (w *Rewriter) Purge(ctx context.Context) error {
 	if err := w.replaceSnapshots(ctx); err != nil {
 		return err
 	}
-	patience, cancel := context.WithTimeout(ctx, purgeReadersWait)
+	bounded, cancel := context.WithTimeout(ctx, purgeReadersWait)
 	defer cancel()
-	if err := w.dir.RemoveOldSnapshots(patience); err != nil {
+	if err := w.dir.RemoveOldSnapshots(bounded); err != nil {
 		return err
 	}
 	return w.dir.RewriteLog(ctx, applied)
 }
 
-// makeWayForCopy gives up the snapshots if a copy of the state fits on the disk only without them.
-func (w *Rewriter) makeWayForCopy(ctx context.Context) error {
+// dropSnapshotsForCopy gives up the snapshots if a copy of the state fits on the disk only without them.
+func (w *Rewriter) dropSnapshotsForCopy(ctx context.Context) error {
 	if !w.dir.Measure().CopyDisplacesNewest() {
 		return nil
 	}

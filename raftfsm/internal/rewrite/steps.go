@@ -8,8 +8,8 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// barrierPatience is how long ShortenLog waits for a leader.
-const barrierPatience = time.Second
+// barrierTimeout is how long ShortenLog waits for a leader.
+const barrierTimeout = time.Second
 
 // TakeStep takes one step that frees space on a tight disk.
 func (w *Rewriter) TakeStep(ctx context.Context, step space.Step) error {
@@ -42,11 +42,11 @@ func (w *Rewriter) warnOfOnlyCopy() {
 // ShortenLog takes a snapshot in place of all others, and moves the end of the log to a new file.
 func (w *Rewriter) ShortenLog(ctx context.Context) error {
 	keepFrom := w.dir.State.Index()
-	patience, cancel := context.WithTimeout(ctx, barrierPatience)
+	bounded, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	// The new log needs an entry that the leader knows this node to have (see Purge). CatchUp commits one. If that
 	// fails, keep all entries that a leader may send again.
-	if w.node.CatchUp(patience) != nil {
+	if w.node.CatchUp(bounded) != nil {
 		keepFrom -= min(keepFrom, storage.ResentEntries)
 	}
 	if err := w.snapshotAgain(ctx); err != nil {

@@ -3,7 +3,7 @@ package space
 // Files says what a node's files take of its volume, in bytes.
 type Files struct {
 	Spare int64 // free, beyond the guard's floor and reserve; may be negative
-	Loan  int64 // the part of the floor that a copy may use if nothing else helps
+	Loan  int64 // the part of the guard's floor that a copy may use if nothing else helps
 
 	Live    int64 // the records: the size of the next snapshot, or of a new copy of the state
 	State   int64 // the files with these records, and with their garbage
@@ -26,7 +26,7 @@ type Step uint8
 const (
 	// Rest means that no step is needed, or none helps.
 	Rest Step = iota
-	// DropOlder removes all snapshots but the newest. That and the state can still replace each other.
+	// DropOlder removes all snapshots but the newest. If that or the state is damaged, the other can replace it.
 	DropOlder
 	// ShortenLog takes a snapshot in place of all others, and moves the end of the log to a new file.
 	ShortenLog
@@ -70,8 +70,8 @@ func (f Files) CopyDisplacesNewest() bool {
 	return !f.Emptied && beside < f.copySize() && beside+f.Newest+f.Loan >= f.copySize()
 }
 
-// hasLongLog reports whether ShortenLog is worth a copy of the state. It does not subtract what the snapshot
-// grows by, because a snapshot can make way for the next.
+// hasLongLog reports whether ShortenLog is worth a copy of the state. It does not subtract what the snapshot grows by,
+// because the old snapshot can be emptied to make room for the next.
 func (f Files) hasLongLog() bool {
 	return f.Log+max(f.Newest-f.Live, 0) > max(f.Room()/16, negligible)
 }
@@ -90,7 +90,8 @@ func (f Files) hasGarbage() bool {
 func (f Files) Next() Step {
 	available := f.Spare + f.Copies + f.Loan
 	fits := available >= f.copySize()
-	// A new state also takes a memtable, for which the loan must be left if a snapshot can make way instead.
+	// A new state also takes a memtable. The copy leaves the Loan for that, if it can get the space from the newest
+	// snapshot instead.
 	stateFits := available-min(f.Loan, f.Newest) >= f.copySize()
 	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then
 	// The last snapshot stays until the disk is nearly full, or until a copy would soon not fit even without it.

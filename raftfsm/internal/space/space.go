@@ -1,9 +1,9 @@
 // Package space decides what a node accepts, and which of its files it writes anew, so that its own data never
 // fills its disk. Its functions are pure.
 //
-// The room is what the files of the data may take: the volume without the guard's floor, the reserves and the
-// files of other programs. While a snapshot is written, the room holds the state three times: in its files, in
-// the last snapshot and in the next. So the limit of the state is a quarter of the room, which leaves a
+// The room is what the files of the data may take: the volume without the guard's floor (the space that it keeps free),
+// the reserves and the files of other programs. While a snapshot is written, the room holds the state three times: in
+// its files, in the last snapshot and in the next. So the limit of the state is a quarter of the room, which leaves a
 // quarter for the log and for garbage.
 //
 // The least valuable thing goes first. At the limit, history is shed. If the rest alone passes the limit, new work is
@@ -36,7 +36,7 @@ func (s State) Limit(room int64) int64 { return max(min(room/4, ceiling(room)-s.
 // FitsInto returns a room in which the state is a little below its limit.
 func (s State) FitsInto() int64 { return 5 * s.Bytes }
 
-// ceiling is the largest state beside which a copy fits.
+// ceiling returns the size of the largest state beside which a copy fits.
 func ceiling(room int64) int64 { return room / 20 * 9 }
 
 // growth returns what the state gains if all unfinished executions fail with short errors.
@@ -59,8 +59,8 @@ func (s State) Excess(room int64) int64 {
 // Overflows reports whether history comes faster than it is shed, so that new work has to wait.
 func (s State) Overflows(room int64) bool { return s.Bytes > room/3 && s.Excess(room) > 0 }
 
-// Refuses reports whether new work is refused. did is the last result: new work comes back only a little below the
-// limit, so that it does not come and go with each item.
+// Refuses reports whether new work is refused. did is the previous result, for hysteresis: new work is accepted again
+// only a little below the limit, so that the result does not flip with each item.
 func (s State) Refuses(room int64, did bool) bool {
 	limit := s.Limit(room)
 	if did {
