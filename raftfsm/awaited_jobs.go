@@ -91,9 +91,9 @@ type awaitedJobs struct {
 
 	mu       sync.Mutex
 	renewed  map[string]time.Time // by job
-	swept    time.Time            // when the expired ones were last removed
+	prunedAt time.Time            // when the expired ones were last removed
 	untold   []string             // renewed here, and not sent to the leader yet
-	term     uint64               // the newest in which this node was asked to defer
+	term     uint64               // the newest term in which this node was asked to defer a result
 	termSeen time.Time
 }
 
@@ -125,9 +125,9 @@ func (a *awaitedJobs) add(jobs []string) {
 // noteLocked marks a job as awaited from now on, and forgets expired jobs from time to time.
 func (a *awaitedJobs) noteLocked(job string) {
 	now := time.Now()
-	if now.Sub(a.swept) > awaitLasts {
+	if now.Sub(a.prunedAt) > awaitLasts {
 		maps.DeleteFunc(a.renewed, func(_ string, at time.Time) bool { return now.Sub(at) > awaitLasts })
-		a.swept = now
+		a.prunedAt = now
 	}
 	a.renewed[job] = now
 }

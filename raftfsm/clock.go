@@ -10,13 +10,13 @@ import (
 	"github.com/chronos-go/chronos/internal/base/logonce"
 )
 
-// A cluster goes by the clock of its leader. Each answer to a lease renewal has the leader's time, so a
+// A cluster uses the clock of its leader. Each answer to a lease renewal has the leader's time, so a
 // follower knows how far its own clock differs. If that is more than skewTolerance, it uses the leader's
 // time instead. If most voters agree on another time, the leader lets one of them lead. clock_survey.go
-// says by which clock an elected node goes.
+// says which clock a newly elected node uses.
 const skewTolerance = time.Second
 
-// Clock is the wall clock of a node. The zero Clock goes by time.Now.
+// Clock is the wall clock of a node. The zero Clock uses time.Now.
 type Clock struct {
 	// Own replaces time.Now as the clock of the machine. For tests.
 	Own func() time.Time
@@ -28,7 +28,7 @@ type Clock struct {
 	reviewing atomic.Bool // see reviewClock
 }
 
-// clockReading is the leader's time at one moment. It is continued by elapsed time, so it stays right when the
+// clockReading is the leader's time at one moment. The monotonic clock advances it, so it stays right when the
 // machine's clock is set.
 type clockReading struct{ shows, at time.Time }
 
@@ -73,7 +73,7 @@ func (n *Node) compareClocks(leadersTime int64, sent time.Time) {
 	}
 }
 
-// useOwnClock makes this node go by the clock of its machine.
+// useOwnClock makes this node use the clock of its machine.
 func (n *Node) useOwnClock() {
 	c := n.cfg.Clock
 	c.skew.Store(0)
@@ -81,7 +81,7 @@ func (n *Node) useOwnClock() {
 	c.differs.End(n.log, "chronos: this node goes by its own clock again")
 }
 
-// CompareClocks makes a starting follower compare its clock with the leader's, before it dates anything. If
+// CompareClocks makes a starting follower compare its clock with the leader's, before it creates any timestamp. If
 // that fails, its first lease renewal does it.
 func (n *Node) CompareClocks(ctx context.Context, incarnation uint64) {
 	if n.cfg.Cluster != nil && !n.IsLeader() {

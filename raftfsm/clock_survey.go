@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// An election says nothing about a clock, and a leader's time makes jobs due on all nodes. So an elected node asks
-// the voters what their machines' clocks show before it leads, and goes by the clock that most of them agree with.
-// Between equals, the one nearest to the cluster's time so far wins: the last leader is one more witness. But its
-// time alone never counts, or a cluster would keep a wrong one after the node that brought it has gone.
+// An election says nothing about a clock, and a leader's time makes jobs due on all nodes. So an elected node asks the
+// voters what their machines' clocks show before it leads, and uses the clock that most of them agree with. In a tie,
+// the clock nearest to the cluster's time so far wins, so the previous leader's time breaks the tie. But that time
+// alone never counts, or a cluster would keep a wrong time after the node with the wrong clock has gone.
 
 // surveyMax is how long a node waits for the clocks of the others. A slower answer would prove nothing.
 const surveyMax = skewTolerance / 2
@@ -19,7 +19,7 @@ func (n *Node) answerClock() []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(n.cfg.Clock.own().UnixNano()))
 }
 
-// chooseClock decides by which clock this node leads. Without answers from a majority, it changes nothing.
+// chooseClock decides which clock this node uses as the leader. Without answers from a majority, it changes nothing.
 func (n *Node) chooseClock() {
 	c := n.cfg.Clock
 	offsets, conclusive := n.surveyClocks()
@@ -40,8 +40,8 @@ func (n *Node) chooseClock() {
 		"advice", "run NTP on all nodes; Member.ClockSkew in Status shows which clock is wrong")
 }
 
-// reviewClock is called at intervals on the leader. One that goes by the time of others keeps asking them, because
-// their clocks or its own may be set.
+// reviewClock is called at intervals on the leader. A leader that uses the time of other voters keeps asking them,
+// because their clocks or its own may be set.
 func (n *Node) reviewClock() {
 	c := n.cfg.Clock
 	if !c.Corrected() {
@@ -85,7 +85,7 @@ func (n *Node) surveyClocks() (offsets []time.Duration, conclusive bool) {
 	return offsets, heard > voters/2
 }
 
-// clockAnswer is what a voter has said about its clock. An older release is heard, and says nothing.
+// clockAnswer is what a voter has said about its clock. An older release answers without a time.
 type clockAnswer struct {
 	heard, hasOffset bool
 	offset           time.Duration

@@ -40,7 +40,7 @@ func (n *Node) closeAll(limit time.Duration) error {
 	if !n.raftClosed {
 		n.raftClosed = true
 		n.closeRaft(limit)
-		n.giveWayIfUnused()
+		n.abandonIfUnused()
 	}
 	if n.stateClosed {
 		return n.closeErr

@@ -236,7 +236,7 @@ func (n *Node) awaitCluster() error {
 			}
 			lastRemovalCheck = time.Now()
 		}
-		stall.excuse(n.raftStreams.TimeReceiving())
+		stall.exclude(n.raftStreams.TimeReceiving())
 		stalled := stall.observe(n.st.Index())
 		if stalled > n.cfg.StartTimeout {
 			return n.startTimeoutError(stall.applied, joinErr)

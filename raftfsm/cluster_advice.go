@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// situation is what a node and its peers see, at a time when it lacks a leader or cannot use it.
+// A situation has the outlooks of a node and its peers. It shows why the node has no leader, or cannot reach it.
 type situation struct {
 	self, addr string
 	hasLog     bool // it has read its files
@@ -19,9 +19,9 @@ type situation struct {
 	peers      []peerOutlook
 }
 
-// lookAround asks all other nodes for their outlooks. It asks them to call back only if this node has read its
+// askForSituation asks all other nodes for their outlooks. It asks them to call back only if this node has read its
 // files, because it does not tell them its address before.
-func (n *Node) lookAround() situation {
+func (n *Node) askForSituation() situation {
 	s := n.ownSituation()
 	s.peers = n.askOutlooks(n.otherNodes(), s.hasLog && s.addr != "")
 	return s
@@ -38,7 +38,7 @@ func (n *Node) Reach() string {
 	if n.cfg.Cluster == nil {
 		return "this node has no others"
 	}
-	return n.explain(n.lookAround())
+	return n.explain(n.askForSituation())
 }
 
 // explain describes a situation for an error text: which nodes were reached, what discovery has found, and what to

@@ -16,24 +16,25 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// One node alone cannot tell a lost majority from a blocked port, its own or the leader's. So it asks the others
-// what they see. It asks on a new connection, because a firewall often lets old ones pass.
+// One node alone cannot tell a lost majority from a blocked port, its own or the leader's. So it asks the others for
+// their outlook: the leader and the voters that they know, and whether they can connect to it. It asks on a new
+// connection, because a firewall often lets old ones pass.
 
 // outlookQuestion asks a node for its outlook.
 type outlookQuestion struct {
 	CallBack   bool             `json:"call_back"`  // try to connect to the node that asks
-	Foreigners []mesh.Foreigner `json:"foreigners"` // that the asking node has met
+	Foreigners []mesh.Foreigner `json:"foreigners"` // nodes of other clusters that the asking node has seen
 }
 
 // outlook is what a node sees of its cluster.
 type outlook struct {
-	Running     bool             `json:"running"` // its start has ended, so its program can serve the API
-	Leader      string           `json:"leader"`
-	Voters      []string         `json:"voters"` // none if it has no state
-	VotersMeant int              `json:"voters_meant"`
-	Foreigners  []mesh.Foreigner `json:"foreigners"`    // that it has met, or that other nodes have told it of
-	HasLease    bool             `json:"has_lease"`     // a process with the name of the node that asks renews a lease at this leader
-	CallBackErr string           `json:"call_back_err"` // why it could not connect to the node that asks
+	Running      bool             `json:"running"` // its start has ended, so its program can serve the API
+	Leader       string           `json:"leader"`
+	Voters       []string         `json:"voters"` // none if it has no state
+	VotersWanted int              `json:"voters_meant"`
+	Foreigners   []mesh.Foreigner `json:"foreigners"`    // nodes of other clusters, which it has seen or others have reported
+	HasLease     bool             `json:"has_lease"`     // a process with the name of the node that asks renews a lease at this leader
+	CallBackErr  string           `json:"call_back_err"` // why it could not connect to the node that asks
 }
 
 // peerOutlook is the outlook of another node, or the reason why there is none.
@@ -52,8 +53,8 @@ func (n *Node) ownOutlook() outlook {
 	}
 	_, leader := n.raft.LeaderWithID()
 	o.Leader = string(leader)
-	o.VotersMeant = n.votersMeant()
-	o.Foreigners = n.members.warnings.foreigners(n.mesh.Foreigners())
+	o.VotersWanted = n.votersWanted()
+	o.Foreigners = n.members.warnings.foreignNodes(n.mesh.Foreigners())
 	hasVote := n.HasVoteByMember()
 	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(hasVote)), func(node string) bool { return !hasVote[node] })
 	return o
@@ -70,7 +71,7 @@ func (n *Node) serveOutlook(from string, conn net.Conn) {
 	}
 	o := n.ownOutlook()
 	if n.server.leads() && n.isMember(from) {
-		n.members.warnings.hear(from, q.Foreigners)
+		n.members.warnings.noteReport(from, q.Foreigners)
 		o.HasLease = n.leaseLasts(from, n.renewals.lastRenewalOfNode(from))
 	}
 	if q.CallBack {

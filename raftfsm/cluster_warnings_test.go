@@ -15,13 +15,13 @@ import (
 
 func TestWhoLacksASpareVoter(t *testing.T) {
 	for _, c := range []struct {
-		live, silent, meant int
-		warns               bool
+		live, silent, wanted int
+		warns                bool
 	}{
 		{1, 0, 0, false}, {1, 0, 1, false}, {1, 0, 2, false}, {2, 0, 2, false}, {3, 0, 3, false}, {3, 0, 1, false}, {4, 1, 5, false}, {3, 0, 5, false},
 		{1, 0, 3, true}, {2, 0, 3, true}, {2, 0, 1, true}, {2, 1, 3, true}, {2, 1, 2, true}, {3, 1, 3, true}, {3, 2, 5, true},
 	} {
-		w := noSpareWarning(make([]string, c.live), make([]string, c.silent), c.meant)
+		w := noSpareWarning(make([]string, c.live), make([]string, c.silent), c.wanted)
 		if (w != nil) != c.warns || w != nil && len(w.Nodes) != c.silent {
 			t.Errorf("%+v: got %+v", c, w)
 		}

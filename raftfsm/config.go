@@ -127,11 +127,11 @@ type Config struct {
 	AtStep func(step string) error
 
 	testIgnoresDivergence bool          // for tests: do not compare checksums
-	testRaftTimeout       time.Duration // for tests: replaces raftPatience
+	testRaftTimeout       time.Duration // for tests: replaces raftTimeoutMin
 }
 
 const (
-	// maxAppendEntries bounds the entries in a batch for a follower or the state machine. hollow_entries.go
+	// maxAppendEntries bounds the entries in a batch for a follower or the state machine. stub_entries.go
 	// bounds their bytes.
 	maxAppendEntries = storage.ResentEntries
 	trailingLogs     = 64
@@ -197,7 +197,7 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	timeout := max(c.SingleTimeout, time.Hour) // a leader wakes up at this interval, and has nobody to ask
 	rc.CommitTimeout = 50 * time.Millisecond
 	if c.Cluster != nil {
-		timeout = cmp.Or(c.testRaftTimeout, max(raftPatience, 3*c.Cluster.heartbeat())) // watchLeader acts sooner
+		timeout = cmp.Or(c.testRaftTimeout, max(raftTimeoutMin, 3*c.Cluster.heartbeat())) // watchLeader acts sooner
 		rc.CommitTimeout = c.CommitTimeout
 	}
 	rc.HeartbeatTimeout = timeout

@@ -17,7 +17,8 @@ import (
 const (
 	// deferMax is how long a result waits for the next entry.
 	deferMax = 100 * time.Millisecond
-	// The traffic is steady if the log has got entries in steadySlots of the last paceSlots spans of deferMax.
+	// The traffic is steady if the log has got entries in steadySlots of the last paceSlots time slots, each deferMax
+	// long.
 	paceSlots   = 7
 	steadySlots = 4
 )

@@ -26,7 +26,7 @@
 //	purged         when erased data last left the files
 //	overdue        which jobs were reported as overdue (internal/findings/overdue)
 //	grown          marks a single process that has become a member
-//	gave-way       marks a single replica whose next start moves its files to quarantine/
+//	gave-way       marks an abandoned directory, whose files the next start moves to quarantine/
 //	diverged       marks a state that differs from the majority's, until it is rebuilt
 //	formation.json this node's promises, until its cluster has formed
 //
@@ -38,7 +38,7 @@
 // which could otherwise give that term two leaders (raft_instance.go).
 //
 // A leader hands over if its disk hangs, if a majority cannot connect to it, if its clock goes wrong, or
-// if it lacks a time zone that another voter has. A new leader goes by the clock that most voters agree with.
+// if it lacks a time zone that another voter has. A new leader uses the clock that most voters agree with.
 //
 // The cluster remembers the last 100 removed names. An old ephemeral process can still get back in
 // while a newer node with its name is removed for silence.

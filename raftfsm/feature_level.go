@@ -109,7 +109,7 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 		return nil
 	}
 	if supported <= inUse { // a member runs an older release, so the next level has a rollback period
-		n.upgradeTimer.endCatchUp()
+		n.upgradeTimer.endFirstRaise()
 		return nil
 	}
 	if first := n.upgradeTimer.firstLevel(supported, inUse); first != 0 {

@@ -37,9 +37,9 @@ func (t *upgradeTimer) firstLevel(supported, inUse uint32) uint32 {
 	return supported
 }
 
-// endCatchUp notes that the directory uses the highest level that all members support. Each later level has a
+// endFirstRaise notes that the directory uses the highest level that all members support. Each later level has a
 // rollback period.
-func (t *upgradeTimer) endCatchUp() {
+func (t *upgradeTimer) endFirstRaise() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.content == contentEmpty {

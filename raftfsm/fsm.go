@@ -20,7 +20,7 @@ import (
 // the result to the store. If that fails, it stops this node.
 type fsm struct {
 	st      *store.Store
-	logs    raft.LogStore // has the commands of hollow entries
+	logs    raft.LogStore // has the commands of stub entries
 	machine *machine.Machine
 	onApply func(*Effects)
 	// onCommit, if not nil, is called with the last entry of a batch, before that is applied.

@@ -13,16 +13,16 @@ import (
 // timeout, each candidate gives up before its votes arrive, and no leader is ever elected. So the timeout is
 // never less than the disk needs, and doubles while elections fail, whatever the cause.
 const (
-	writesPerElection = 6 // those of the candidate and of a voter
-	electionsForFree  = 3 // votes split now and then
-	electionMax       = 10 * time.Second
+	writesPerElection      = 6 // those of the candidate and of a voter
+	electionsBeforeBackoff = 3 // a few split votes are normal
+	electionMax            = 10 * time.Second
 )
 
 // electionTimeout returns how long a candidate waits for votes. failed counts the elections since there was a
-// leader, and write is how long the disk takes for one.
+// leader, and write is how long the disk takes for one write.
 func electionTimeout(heartbeat, write time.Duration, failed uint64) time.Duration {
 	const doublingsMax = 7
-	doublings := min(max(failed, electionsForFree)-electionsForFree, doublingsMax)
+	doublings := min(max(failed, electionsBeforeBackoff)-electionsBeforeBackoff, doublingsMax)
 	needed := (writesPerElection * write).Truncate(heartbeat) // in steps, so that it seldom changes
 	return max(heartbeat, min(max(heartbeat<<doublings, needed), electionMax))
 }
@@ -32,29 +32,29 @@ func (n *Node) electionTimeout(failed uint64) time.Duration {
 	return n.lag.Stretch(electionTimeout(n.cfg.Cluster.heartbeat(), n.logs.SettingWriteTime(), failed))
 }
 
-// electionSigns change when a node becomes a candidate, or votes for another.
-type electionSigns struct {
+// electionActivity changes when a node becomes a candidate, or votes for another.
+type electionActivity struct {
 	term    uint64
 	contact time.Time
 }
 
-func (n *Node) electionSigns() electionSigns {
-	return electionSigns{n.raft.CurrentTerm(), n.raft.LastContact()}
+func (n *Node) electionActivity() electionActivity {
+	return electionActivity{n.raft.CurrentTerm(), n.raft.LastContact()}
 }
 
 // failedElections returns about how many elections there were since the last leader. A second try takes two terms.
 func (w *leaderWatch) failedElections() uint64 {
 	term := w.node.raft.CurrentTerm()
-	if !storage.SameEpoch(term, w.termWithOne) {
-		w.termWithOne = term
+	if !storage.SameEpoch(term, w.termWithLeader) {
+		w.termWithLeader = term
 	}
-	return (term - w.termWithOne + 1) / 2
+	return (term - w.termWithLeader + 1) / 2
 }
 
-// postponeCampaign gives the present election its time.
+// postponeCampaign resets the election timer, so that the present election can finish.
 func (w *leaderWatch) postponeCampaign() {
 	timeout := w.node.electionTimeout(w.failedElections())
-	w.seen = w.node.electionSigns()
+	w.lastActivity = w.node.electionActivity()
 	w.campaignAt = time.Now().Add(timeout + rand.N(timeout))
 }
 
@@ -62,10 +62,10 @@ func (w *leaderWatch) postponeCampaign() {
 func (w *leaderWatch) seekLeader() time.Duration {
 	n := w.node
 	switch {
-	case !n.HasVoteByMember()[n.id]: // such as a joining node, which leaps to the term of its cluster
-		w.termWithOne = n.raft.CurrentTerm()
+	case !n.HasVoteByMember()[n.id]: // such as a joining node, which jumps to the term of its cluster
+		w.termWithLeader = n.raft.CurrentTerm()
 		w.postponeCampaign()
-	case w.seen != n.electionSigns():
+	case w.lastActivity != n.electionActivity():
 		w.postponeCampaign()
 	case !time.Now().Before(w.campaignAt):
 		w.postponeCampaign()
@@ -85,7 +85,7 @@ func (w *leaderWatch) logFailures() {
 	case failed > 0 && writesPerElection*write > 2*n.cfg.Cluster.heartbeat():
 		w.failing.Warn(n.log, "chronos: the disk is too slow for an election; waiting longer for votes", "path", n.cfg.Dir, "duration", write,
 			"advice", "use faster disks, or raise Cluster.Heartbeat")
-	case failed > 2*electionsForFree:
+	case failed > 2*electionsBeforeBackoff:
 		w.failing.Warn(n.log, "chronos: elections fail, because the network or the disk of another voter is slow; waiting longer for votes", "count", failed,
 			"advice", "use faster disks, or raise Cluster.Heartbeat")
 	}
@@ -95,9 +95,9 @@ func (w *leaderWatch) logFailures() {
 // depose a leader that the others still hear.
 func (w *leaderWatch) campaign() error {
 	n := w.node
-	term := w.seen.term
-	wouldWin, err := n.canvass(term, w.campaignAt)
-	if err != nil || !wouldWin || w.seen != n.electionSigns() || n.hasLeader() {
+	term := w.lastActivity.term
+	wouldWin, err := n.preVote(term, w.campaignAt)
+	if err != nil || !wouldWin || w.lastActivity != n.electionActivity() || n.hasLeader() {
 		return err
 	}
 	defer w.postponeCampaign()
@@ -117,8 +117,9 @@ func (w *leaderWatch) campaign() error {
 	return n.peers.StartElection()
 }
 
-// canvass reports whether a majority says until a time that it would vote for this node after a term.
-func (n *Node) canvass(term uint64, until time.Time) (wouldWin bool, err error) {
+// preVote runs Raft's pre-vote. It reports whether a majority answers, before the deadline until, that it would vote
+// for this node in the term after term.
+func (n *Node) preVote(term uint64, until time.Time) (wouldWin bool, err error) {
 	last, err := n.dir.LastEntry()
 	if err != nil {
 		return false, err

@@ -52,8 +52,8 @@ func (n *Node) majorityHeard(term uint64) time.Time {
 	return heard[min(needed, len(others))]
 }
 
-// awaitMajority waits until this leader's contacts with a majority count, and sends heartbeats to the other voters
-// from askFrom on. It fails if the node does not lead all the time.
+// awaitMajority waits until counts accepts this leader's contacts with a majority. From the time askFrom on, it sends
+// heartbeats to the voters that are missing. It fails if the node loses its leadership meanwhile.
 func (n *Node) awaitMajority(ctx context.Context, askFrom time.Time, counts func(raft.ServerID, link.Contact) bool) error {
 	for term := n.raft.CurrentTerm(); ; {
 		next := n.peers.NextContact()
@@ -81,14 +81,14 @@ func (n *Node) awaitMajority(ctx context.Context, askFrom time.Time, counts func
 	}
 }
 
-// confirmLease waits until this leader may renew a node's lease: it has just heard from a majority. follower counts
-// toward that. It is the node itself, if that followed this leader at the time from which it counts the lease.
+// confirmLease waits until this leader may renew a node's lease: it has just heard from a majority. The voter follower
+// counts as heard. Pass the renewing node if it followed this leader at the time from which it counts its lease.
 func (n *Node) confirmLease(ctx context.Context, follower string) error {
 	if n.peers == nil {
 		return nil
 	}
-	// An answer may have waited for this node's lag before it was heard. A node cancels its attempts three tenths before
-	// the end of its lease, which covers that much lag. With more, only a later answer counts.
+	// An answer may be older than it seems, by as much as this node's CPU lag. A node cancels its attempts when 30 % of
+	// its lease is left, which covers that much lag. With more, only a later answer counts.
 	uncovered := max(0, n.lag.Lag()-n.cfg.Cluster.lease()*3/10)
 	since := time.Now().Add(uncovered - n.cfg.Cluster.heartbeat()/2)
 	return n.awaitMajority(ctx, since, func(id raft.ServerID, c link.Contact) bool { return string(id) == follower || !c.Heard.Before(since) })

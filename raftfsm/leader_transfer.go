@@ -132,7 +132,7 @@ func (n *Node) TransferLeadership() error {
 		if n.raft.State() != raft.Leader { // another transfer has held the lock
 			return nil
 		}
-		if successor := n.successorAmong(n.standings()); successor != "" {
+		if successor := n.successorAmong(n.memberStates()); successor != "" {
 			return n.transferTo(successor)
 		}
 		return n.transferLeadership()

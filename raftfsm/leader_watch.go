@@ -12,12 +12,14 @@ import (
 )
 
 // Raft's timeouts cannot tell a dead peer from a process that gets no processor, and that of a leader is fixed at the
-// start. So they are long, and only a last resort. The node itself sends the heartbeats, and decides when a leader or
-// a majority is lost. It allows for its own lag, which is zero on a healthy machine.
+// start. So they are long, and only a last resort. The node itself sends the heartbeats, and decides when a leader or a
+// majority is lost. It allows for its own lag: the time that it waits for a processor, which is zero on a healthy
+// machine.
 
 const (
-	// raftPatience is the least value of Raft's own timeouts in a cluster. It lets starved nodes make a new connection.
-	raftPatience = 30 * time.Second
+	// raftTimeoutMin is the least value of Raft's own timeouts in a cluster. It lets CPU-starved nodes make a new
+	// connection.
+	raftTimeoutMin = 30 * time.Second
 	// heartbeatsPerTimeout is how many heartbeats a leader sends within Cluster.HeartbeatTimeout.
 	heartbeatsPerTimeout = 3
 )
@@ -34,14 +36,14 @@ type leaderWatch struct {
 
 	hadLeader    bool          // at the last check
 	listensSince time.Time     // earlier silence does not count
-	stoodStill   bool          // this check comes late
-	tolerated    time.Duration // the present silence, if only the lag excuses it
+	wasStalled   bool          // this check comes late, because the process did not run
+	tolerated    time.Duration // the length of the present silence, if it is tolerated only because of the lag
 	connectedAt  time.Time     // the last call of connectToVoters
 
-	seen        electionSigns
-	campaignAt  time.Time
-	termWithOne uint64 // the newest term that had a leader
-	failing     logonce.Condition
+	lastActivity   electionActivity
+	campaignAt     time.Time
+	termWithLeader uint64 // the newest term that had a leader
+	failing        logonce.Condition
 }
 
 // watchLeader keeps this node's leadership, or replaces a silent leader, until the node closes.
@@ -55,7 +57,7 @@ func (n *Node) watchLeader() {
 	})
 	n.raft.RegisterObserver(observer)
 	defer n.raft.DeregisterObserver(observer)
-	w := &leaderWatch{node: n, termWithOne: n.raft.CurrentTerm()}
+	w := &leaderWatch{node: n, termWithLeader: n.raft.CurrentTerm()}
 	w.postponeCampaign()
 	for {
 		wait := w.check()
@@ -66,7 +68,7 @@ func (n *Node) watchLeader() {
 		case <-n.closing:
 			return
 		}
-		w.stoodStill = time.Since(due) > n.cfg.Cluster.heartbeat()/2
+		w.wasStalled = time.Since(due) > n.cfg.Cluster.heartbeat()/2
 	}
 }
 
@@ -78,12 +80,12 @@ func (w *leaderWatch) check() time.Duration {
 		w.hadLeader = false
 		return w.seekLeader()
 	}
-	if isNew := !w.hadLeader || term != w.termWithOne; isNew {
+	if isNew := !w.hadLeader || term != w.termWithLeader; isNew {
 		w.listensSince = time.Now()
 	}
 	w.hadLeader = true
-	w.termWithOne = term
-	w.seen = electionSigns{} // whatever election removes this leader gets its time
+	w.termWithLeader = term
+	w.lastActivity = electionActivity{} // so that an election that replaces this leader resets the election timer
 	w.failing.Forget()
 	if n.raft.State() == raft.Leader {
 		return w.lead(term)
@@ -95,14 +97,14 @@ func (w *leaderWatch) check() time.Duration {
 func (w *leaderWatch) lead(term uint64) time.Duration {
 	n := w.node
 	if len(n.configuration().Servers) == 1 {
-		return raftPatience // a new member ends the wait
+		return raftTimeoutMin // a new member ends the wait
 	}
 	n.sendHeartbeats(term)
 	if time.Since(w.connectedAt) >= n.askTimeout() {
 		w.connectedAt = time.Now()
 		n.connectToVoters()
 	}
-	if w.patienceLeft(func() time.Time { return n.majorityHeard(term) }) <= 0 {
+	if w.timeoutLeft(func() time.Time { return n.majorityHeard(term) }) <= 0 {
 		n.log.Warn("chronos: raft: no majority answers; stepping down",
 			"advice", "if no new leader follows, check the other voters and the network")
 		_ = n.peers.ForgetLeader(term) // the next check tries again
@@ -115,23 +117,23 @@ func (w *leaderWatch) follow(term uint64) time.Duration {
 	n := w.node
 	c := n.cfg.Cluster
 	n.leadership.leaderFellSilent.Store(false)
-	if left := w.patienceLeft(n.raft.LastContact); left > 0 {
+	if left := w.timeoutLeft(n.raft.LastContact); left > 0 {
 		return min(left, c.lostAfter())
 	}
 	if err := n.peers.ForgetLeader(term); err != nil {
 		return c.heartbeat()
 	}
 	n.leadership.leaderFellSilent.Store(true)
-	w.seen = n.electionSigns()
+	w.lastActivity = n.electionActivity()
 	w.campaignAt = time.Now().Add(rand.N(n.lag.Stretch(c.heartbeat()))) // so that one follower is the first
 	return 0
 }
 
-// patienceLeft returns for how much longer this node tolerates the silence since heard.
-func (w *leaderWatch) patienceLeft(heard func() time.Time) time.Duration {
+// timeoutLeft returns for how much longer this node tolerates the silence since heard.
+func (w *leaderWatch) timeoutLeft(heard func() time.Time) time.Duration {
 	n := w.node
 	usual := n.cfg.Cluster.lostAfter()
-	if w.stoodStill && !w.listensSince.After(heard()) { // once in each silence, so that it ends
+	if w.wasStalled && !w.listensSince.After(heard()) { // only once in each silence, or the timeout might never expire
 		w.listensSince = time.Now()
 	}
 	silence := func() time.Duration { return time.Since(later(heard(), w.listensSince)) }

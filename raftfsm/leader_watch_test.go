@@ -146,11 +146,11 @@ func TestOverdueAnswerCountsFromWhenItWasDue(t *testing.T) {
 
 func TestFreezeExcusesASilenceOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &leaderWatch{node: &Node{cfg: Config{Cluster: &Cluster{}}}, stoodStill: true}
+		w := &leaderWatch{node: &Node{cfg: Config{Cluster: &Cluster{}}}, wasStalled: true}
 		heard := time.Now()
 		for i := range 2 {
 			time.Sleep(time.Minute)
-			if left := w.patienceLeft(func() time.Time { return heard }); (left > 0) != (i == 0) {
+			if left := w.timeoutLeft(func() time.Time { return heard }); (left > 0) != (i == 0) {
 				t.Errorf("after freeze %d, %v are left", i, left)
 			}
 		}

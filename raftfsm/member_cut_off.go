@@ -9,7 +9,7 @@ import (
 // Several steps of a stop wait for a leader, because an election may be under way. A node that reaches nobody would
 // spend the few seconds that its platform allows on these waits, and not on its last backup.
 
-// cutOffFor is for how many heartbeat timeouts a roll call without any answer counts.
+// cutOffFor is for how many heartbeat timeouts a node counts as cut off after no other node has answered it.
 const cutOffFor = 5
 
 var errCutOff = fmt.Errorf("%w: this node stops, and no other answers", ErrNoLeader)

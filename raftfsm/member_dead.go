@@ -70,7 +70,7 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 		m := memberContact{node: string(s.ID), voter: s.Suffrage == raft.Voter, heard: now}
 		if m.node != n.id {
 			renewedLease := n.renewals.lastRenewalOfNode(m.node)
-			asked := n.renewals.lastCall(m.node)
+			asked := n.renewals.lastRequest(m.node)
 			answeredHeartbeat := n.peers.Contact(term, s.ID).Heard // it may be unable to reach this node
 			m.heard = slices.MaxFunc([]time.Time{n.listensSince(), renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
 		}

@@ -48,7 +48,7 @@ func (n *Node) yieldIfStopping() error {
 	if !n.isStopping() || n.leaving.Load() {
 		return nil
 	}
-	members := n.standings()
+	members := n.memberStates()
 	if !slices.ContainsFunc(members, func(m votes.Member) bool { return m.Self && m.Stopping }) {
 		return nil
 	}
@@ -62,18 +62,18 @@ func (n *Node) yieldIfStopping() error {
 // all members, and returns its answer.
 func (n *Node) letDepart(node string, decide func([]votes.Member) (mayClose bool)) (mayClose bool, err error) {
 	err = n.changeSeats(func() error {
-		// While a node waits, the others may have gone without a word to this leader.
+		// While a node waits, the others may have gone without telling this leader.
 		if _, waits := n.seats.departures[node]; !waits {
 			n.seats.noteDeparture()
-		} else if time.Since(n.seats.roll.at) > n.cfg.Cluster.heartbeat() {
-			n.callRollOfVoters()
+		} else if time.Since(n.seats.liveness.at) > n.cfg.Cluster.heartbeat() {
+			n.checkLivenessOfVoters()
 		}
 		d := departure{lastAsked: time.Now()}
 		n.seats.departures[node] = d
 		if err := n.adjustSeats(); err != nil {
 			return err
 		}
-		members := n.standings()
+		members := n.memberStates()
 		if len(members) == 0 {
 			return ErrNoLeader
 		}
@@ -121,7 +121,7 @@ func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 	defer cancel()
 	ctx, stopWatching := n.UntilCutOff(ctx)
 	defer stopWatching()
-	defer n.lingerForFollowers(ctx)
+	defer n.waitForFollowers(ctx)
 	left := make(chan bool, 1)
 	n.tasks.Go(func() { left <- n.handOver(ctx, limit) }) // Raft's calls have no context; they end with Close
 	select {
@@ -132,13 +132,13 @@ func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 	if !c.Ephemeral || n.left.Load() || !n.isMember(n.id) {
 		return false
 	}
-	return !n.seats.gaveWay.Load() && !n.hasNothingToKeep()
+	return !n.seats.abandoned.Load() && !n.hasNothingToKeep()
 }
 
-// lingerForFollowers waits for a moment if this node has ever led. Followers learn of a commit only with the next
+// waitForFollowers waits for a moment if this node has ever led. Followers learn of a commit only with the next
 // message, and of their removal when they ask again. Followers that close at the same time may never get another
 // leader.
-func (n *Node) lingerForFollowers(ctx context.Context) {
+func (n *Node) waitForFollowers(ctx context.Context) {
 	if !n.leadership.hasLed() {
 		return
 	}
@@ -186,7 +186,7 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 	for n.Err() == nil && time.Since(lastAnswer) < 5*c.heartbeat() {
 		if n.IsLeader() {
 			hurry := time.Since(began) > limit/3
-			if n.stepDown(hurry) {
+			if n.departAsLeader(hurry) {
 				return false // nobody is left who could lead
 			}
 			lastAnswer = time.Now()
@@ -223,7 +223,7 @@ func (n *Node) keepsSeatWhileClosed() bool {
 }
 
 // askLeaderToDepart asks once whether this follower may close, and returns the kind of the answer, 0 if there
-// is none. A node that was removed on its way out hears of no new leader, and perhaps not even of its removal. So
+// is none. A node that was removed while it departs hears of no new leader, and perhaps not even of its removal. So
 // when its leader has fallen silent, it asks all members.
 func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 	members := n.HasVoteByMember()
@@ -252,10 +252,10 @@ func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 	return code
 }
 
-// stepDown takes one step of a leader's departure, and reports whether nobody is left who could lead. It gives votes
-// to the members that replace the leader, and then transfers the leadership to a voter that stays. With hurry, it
+// departAsLeader takes one step of a leader's departure, and reports whether nobody is left who could lead. It gives
+// votes to the members that replace the leader, and then transfers the leadership to a voter that stays. With hurry, it
 // does not wait until the cluster has all its voters, and accepts a successor that drains.
-func (n *Node) stepDown(hurry bool) (isLast bool) {
+func (n *Node) departAsLeader(hurry bool) (isLast bool) {
 	var transferErr error
 	isLast, err := n.letDepart(n.id, func(members []votes.Member) bool {
 		sparesFollow := slices.ContainsFunc(members, votes.Member.MayGetVote)
@@ -265,7 +265,7 @@ func (n *Node) stepDown(hurry bool) (isLast bool) {
 		}
 		awaitsVoters := sparesFollow && votes.Count(members, votes.Member.StillVotes) < n.cfg.Cluster.voters()
 		if successor != "" && (hurry || !awaitsVoters) {
-			transferErr = n.abdicate(successor)
+			transferErr = n.transferBeforeClose(successor)
 		}
 		othersWait := slices.ContainsFunc(members, func(m votes.Member) bool { return !m.Self && m.Present && m.Ephemeral && m.Leaving })
 		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, votes.Member.StillVotes)
@@ -276,9 +276,10 @@ func (n *Node) stepDown(hurry bool) (isLast bool) {
 	return isLast
 }
 
-// abdicate transfers the leadership of a node that closes. It first marks the node's seat as closing, because a
-// successor that closes, too, would otherwise hand the leadership back. The caller holds the lock of the seats.
-func (n *Node) abdicate(successor string) error {
+// transferBeforeClose transfers the leadership of a node that closes. It first marks the node's seat as closing,
+// because a successor that closes, too, would otherwise hand the leadership back. The caller holds the lock of the
+// seats.
+func (n *Node) transferBeforeClose(successor string) error {
 	if seat, _ := n.seatOf(n.id); !seat.Traits.Has(storage.Closing) {
 		seat.Traits += storage.Closing
 		if err := n.writeSeat(seat, raft.Voter); err != nil {

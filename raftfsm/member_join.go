@@ -77,10 +77,10 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 	}
 }
 
-// formationTimeoutError returns the error for a node without state that has found no way in. removal is the
-// last error of removeSelf, or nil.
+// formationTimeoutError returns the error for a node without state that could neither join nor form a cluster. removal
+// is the last error of removeSelf, or nil.
 func (n *Node) formationTimeoutError(removal error) error {
-	s := n.lookAround()
+	s := n.askForSituation()
 	if s.nameIsInUse() {
 		return nameInUseError(s.advice())
 	}

@@ -65,7 +65,7 @@ func (n *Node) watchRemoval() {
 		}
 		if n.hasLeader() {
 			hadLeader = time.Now()
-			n.seats.replaced.Store(false) // a leader accepts this node, so the node that has called it replaced was wrong
+			n.seats.replaced.Store(false) // a leader accepts this node, so the report that it was replaced was wrong
 			majorityLost.End(n.log, "chronos: the cluster has a leader again")
 			continue
 		}
@@ -93,8 +93,8 @@ func (n *Node) watchRemoval() {
 }
 
 // tryToRejoin asks the cluster to take this node back if it is ephemeral, because the leader may have removed it for
-// its silence. It reports whether the node is back, or may still come back. It does not ask in the way of older
-// releases, which do not remember whether a person has removed a node.
+// its silence. It reports whether the node is back, or may still come back. It does not fall back to askJoin, because
+// older releases do not remember whether a person has removed a node.
 func (n *Node) tryToRejoin() (mayComeBack bool) {
 	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return false
@@ -141,14 +141,14 @@ func (n *Node) writeBarred(barred storage.Barred) error {
 	return nil
 }
 
-// acceptRemoval returns the error of a removed node. An ephemeral one gives way, unless another process has its name:
-// with an empty directory, it could take that process's place.
+// acceptRemoval returns the error of a removed node. An ephemeral one abandons its directory, unless another process
+// has its name: with an empty directory, it could take that process's place.
 func (n *Node) acceptRemoval() error {
 	err := fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
 	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return err
 	}
-	n.giveWay("the cluster has gone on without this node")
+	n.abandonDirectory("the cluster has gone on without this node")
 	return fmt.Errorf("%w; this node is ephemeral, so its next start moves its files to quarantine by itself", err)
 }
 
@@ -226,9 +226,9 @@ func (n *Node) CheckRemoval(ctx context.Context, member string) error {
 	return n.checkRemoval(ctx, member, n.cfg.LeaderTimeout)
 }
 
-// checkRemoval returns nil if a majority of the voters that would remain without a member answers within patience.
+// checkRemoval returns nil if a majority of the voters that would remain without a member answers within timeout.
 // CheckRemoval describes the errors.
-func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Duration) error {
+func (n *Node) checkRemoval(ctx context.Context, member string, timeout time.Duration) error {
 	var others []string
 	hasVote := n.HasVoteByMember()
 	for node, voter := range hasVote {
@@ -240,8 +240,8 @@ func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Du
 	if hasMajority(hasVote, answering, member) {
 		return nil
 	}
-	for s := range n.askSurvivors(ctx, others, patience) {
-		answering[s.Node] = s.counts()
+	for s := range n.askSurvivors(ctx, others, timeout) {
+		answering[s.Node] = s.canVote()
 		if hasMajority(hasVote, answering, member) {
 			return nil
 		}

@@ -226,7 +226,7 @@ func (n *Node) admit(node string, r seatRequest) error {
 		if r.Role == joinWithVote {
 			suffrage = raft.Voter
 		}
-		n.renewals.noteCall(node) // its silence counts from now
+		n.renewals.noteRequest(node) // its silence counts from now
 		if r.Traits.Has(storage.Stopping) {
 			n.seats.noteDeparture()
 			defer n.seats.wakeUp()

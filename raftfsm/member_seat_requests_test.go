@@ -183,7 +183,7 @@ func TestClosingLeaderHandsOverToADrainingVoter(t *testing.T) {
 		calls.Go(func() { // in place of their agents
 			for range 50 {
 				for _, name := range c.names {
-					leader.renewals.noteCall(name)
+					leader.renewals.noteRequest(name)
 				}
 				time.Sleep(100 * time.Millisecond)
 			}

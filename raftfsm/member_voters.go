@@ -33,18 +33,18 @@ func (c *Cluster) traits() (t storage.Traits) {
 }
 
 // With a lease of 5 s, which is renewed twice a second, a member is absent after 1.5 s of silence and dead
-// after 10 s. It is stable when it has been fit for 2 s.
+// after 10 s. It is stable when it has been fit (see isFit) for 2 s.
 func (c *Cluster) absentAfter() time.Duration { return c.lease() * 3 / 10 }
 func (c *Cluster) deadAfter() time.Duration   { return c.lease() * 2 }
 func (c *Cluster) stableAfter() time.Duration { return c.lease() * 4 / 10 }
 
 // seatKeeper is what a node remembers about its own seat and, while it leads, about those of the others.
 type seatKeeper struct {
-	wake       chan struct{}             // makes keepSeats look at once
+	wake       chan struct{}             // makes keepSeats check at once
 	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
 	barred     atomic.Bool               // a leader has refused to take this node back
 	replaced   atomic.Bool               // another node knows a later member with this node's name
-	gaveWay    atomic.Bool               // the next start begins with an empty directory
+	abandoned  atomic.Bool               // the next start begins with an empty directory
 	since      atomic.Pointer[uint64]    // see memberSince
 	announced  announcement              // only announceSeat uses it
 	rejoinedAt time.Time                 // when a leader last granted the request of tryToRejoin, which alone uses it
@@ -55,8 +55,8 @@ type seatKeeper struct {
 	fitSince      map[string]time.Time
 	departures    map[string]departure
 	lastDeparture time.Time // when a node last began to stop or to close
-	crowdedZone   logonce.Condition
-	roll          rollCall // the newest
+	majorityZone  logonce.Condition
+	liveness      livenessCheck // the newest
 }
 
 // departure says that a node is closing.
@@ -68,10 +68,10 @@ type departure struct {
 // noteDeparture notes that a node has begun to stop or to close. Others may have gone with it.
 func (k *seatKeeper) noteDeparture() {
 	k.lastDeparture = time.Now()
-	k.roll = rollCall{}
+	k.liveness = livenessCheck{}
 }
 
-// wakeUp makes keepSeats look at once.
+// wakeUp makes keepSeats check at once.
 func (k *seatKeeper) wakeUp() { signal(k.wake) }
 
 // changeSeats calls change when no other change of the members is under way.
@@ -123,7 +123,7 @@ func (n *Node) seatOf(node string) (seat storage.Seat, member bool) {
 // isStoppingServer reports whether the seat of a member says that its stop has begun.
 func isStoppingServer(s raft.Server) bool { return storage.SeatOf(s).Traits.Has(storage.Stopping) }
 
-// keepSeats looks after this node's own seat, and after the list of members while it leads.
+// keepSeats keeps this node's own seat up to date, and also the list of members while the node leads.
 func (n *Node) keepSeats() {
 	const checksPerLease = 20
 	every := n.cfg.Cluster.lease() / checksPerLease
@@ -160,15 +160,15 @@ func (n *Node) keepSeats() {
 // adjustSeats takes all steps that votes.Next asks for. The caller holds the lock of the seats.
 func (n *Node) adjustSeats() error {
 	c := n.cfg.Cluster
-	needsCare := func(s raft.Server) bool {
+	hasTraitsOrZone := func(s raft.Server) bool {
 		seat := storage.SeatOf(s)
 		return seat.Traits != "" || seat.Zone != ""
 	}
-	for slices.ContainsFunc(n.configuration().Servers, needsCare) {
-		members := n.standings()
+	for slices.ContainsFunc(n.configuration().Servers, hasTraitsOrZone) {
+		members := n.memberStates()
 		change := votes.Next(members, c.voters(), c.stableAfter())
 		if change.Action == votes.NoAction {
-			n.warnOfCrowdedZone(members)
+			n.warnOfMajorityZone(members)
 			break
 		}
 		if err := n.changeSeat(change); err != nil {
@@ -201,13 +201,13 @@ func (n *Node) changeSeat(c votes.Change) (err error) {
 	return err
 }
 
-// standings returns what this leader knows about each member, in the order in which they have joined. It
+// memberStates returns what this leader knows about each member, in the order in which they have joined. It
 // returns nothing if this node does not lead. The caller holds the lock of the seats.
-func (n *Node) standings() (members []votes.Member) {
+func (n *Node) memberStates() (members []votes.Member) {
 	c := n.cfg.Cluster
 	k := &n.seats
-	if k.roll.at.Before(k.lastDeparture) {
-		n.callRollOfVoters()
+	if k.liveness.at.Before(k.lastDeparture) {
+		n.checkLivenessOfVoters()
 	}
 	contacts, now := n.memberContacts()
 	maps.DeleteFunc(k.departures, func(node string, d departure) bool {
@@ -245,10 +245,10 @@ func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) 
 	k := &n.seats
 	isRecent := func(at time.Time) bool { return now.Sub(at) < n.lag.Stretch(n.cfg.Cluster.absentAfter()) }
 	// Answers to heartbeats do not count, because a node that closes still gives them.
-	heard := later(n.renewals.lastRenewalOfNode(node), n.renewals.lastCall(node))
-	alive, known := k.roll.alive[node]
-	failedRollCall := known && !alive && !heard.After(k.roll.at)
-	if k.departures[node].gone || failedRollCall {
+	heard := later(n.renewals.lastRenewalOfNode(node), n.renewals.lastRequest(node))
+	alive, known := k.liveness.alive[node]
+	failedCheck := known && !alive && !heard.After(k.liveness.at)
+	if k.departures[node].gone || failedCheck {
 		return false, false
 	}
 	silentSince := later(heard, n.listensSince()) // a new leader has not had the time to hear from it
@@ -256,20 +256,20 @@ func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) 
 		return false, false
 	}
 	heardSinceDeparture := heard.After(k.lastDeparture) && isRecent(heard)
-	answeredRollCall := alive && isRecent(k.roll.at)
-	return true, heardSinceDeparture || answeredRollCall
+	answeredCheck := alive && isRecent(k.liveness.at)
+	return true, heardSinceDeparture || answeredCheck
 }
 
-// callRollOfVoters finds out which of the members that vote, or could, are alive. It waits only briefly: the
+// checkLivenessOfVoters finds out which of the members that vote, or could, are alive. It waits only briefly: the
 // next lease renewal confirms a member that is slow. The caller holds the lock of the seats.
-func (n *Node) callRollOfVoters() {
+func (n *Node) checkLivenessOfVoters() {
 	var nodes []string
 	for _, s := range n.configuration().Servers {
 		if string(s.ID) != n.id && (s.Suffrage == raft.Voter || storage.SeatOf(s).Traits.Has(storage.Managed)) {
 			nodes = append(nodes, string(s.ID))
 		}
 	}
-	n.seats.roll = n.callRoll(nodes, n.cfg.Cluster.heartbeat()/3)
+	n.seats.liveness = n.checkLiveness(nodes, n.cfg.Cluster.heartbeat()/3)
 }
 
 // isFit reports whether a follower renews its lease and has this leader's state, or had it a moment ago. Until

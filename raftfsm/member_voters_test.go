@@ -45,8 +45,8 @@ func TestOpeningNodeLetsNobodyDepart(t *testing.T) {
 // request confirms that the member is alive.
 func TestOldCallConfirmsNoMember(t *testing.T) {
 	n := &Node{id: "leader", cfg: Config{Cluster: &Cluster{}}, renewals: newRenewals(), leadership: &leadership{}}
-	n.renewals.noteCall("other")
-	called := n.renewals.lastCall("other")
+	n.renewals.noteRequest("other")
+	called := n.renewals.lastRequest("other")
 	for elected, want := range map[time.Time]bool{called: true, called.Add(time.Hour): false} {
 		n.leadership.leadsSince.Store(&elected)
 		if present, confirmed := n.presenceOf("other", elected); !present || confirmed != want {

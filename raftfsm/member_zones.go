@@ -11,17 +11,17 @@ import (
 // ZoneMax is the longest Cluster.Zone, in bytes.
 const ZoneMax = storage.ZoneMax
 
-// warnOfCrowdedZone logs if one zone has most of the votes for longer than a rollout takes to replace a node. The
+// warnOfMajorityZone logs if one zone has most of the votes for longer than a rollout takes to replace a node. The
 // caller holds the lock of the seats.
-func (n *Node) warnOfCrowdedZone(members []votes.Member) {
-	crowded := &n.seats.crowdedZone
-	crowded.Patience = time.Minute
-	if i := slices.IndexFunc(members, func(m votes.Member) bool { return votes.CrowdsZone(members, m) }); i >= 0 {
-		crowded.Warn(n.log, "chronos: one zone has most of the votes, so its loss stops the cluster; run nodes that may vote in three zones",
+func (n *Node) warnOfMajorityZone(members []votes.Member) {
+	warning := &n.seats.majorityZone
+	warning.Patience = time.Minute
+	if i := slices.IndexFunc(members, func(m votes.Member) bool { return votes.IsInMajorityZone(members, m) }); i >= 0 {
+		warning.Warn(n.log, "chronos: one zone has most of the votes, so its loss stops the cluster; run nodes that may vote in three zones",
 			"zone", members[i].Zone,
 			"advice", "check Cluster.Zone on each node, and add nodes in other zones")
 	} else {
-		crowded.End(n.log, "chronos: no zone has most of the votes any more")
+		warning.End(n.log, "chronos: no zone has most of the votes any more")
 	}
 }
 

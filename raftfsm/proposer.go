@@ -387,7 +387,7 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	defer cancel()
 	diskFull := make(chan error, 1)
 	callers := slices.Clone(batch) // commit reuses batch
-	p.tasks.Go(func() { p.cancelIfInVain(ctx, cancel, callers, mayUseDiskReserve, diskFull) })
+	p.tasks.Go(func() { p.cancelIfFutile(ctx, cancel, callers, mayUseDiskReserve, diskFull) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
@@ -410,10 +410,10 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	return results, nil
 }
 
-// cancelIfInVain ends a follower's wait for a batch that it has sent to the leader, if the proposer aborts, if it
+// cancelIfFutile ends a follower's wait for a batch that it has sent to the leader, if the proposer aborts, if it
 // closes and no caller waits any more, or if a full disk keeps this node from applying the batch. The disk's error
 // goes to diskFull. A batch that may use reserved space ignores a full disk.
-func (p *proposer) cancelIfInVain(ctx context.Context, cancel context.CancelFunc, batch []*request, mayUseDiskReserve bool, diskFull chan<- error) {
+func (p *proposer) cancelIfFutile(ctx context.Context, cancel context.CancelFunc, batch []*request, mayUseDiskReserve bool, diskFull chan<- error) {
 	defer cancel()
 	ticker := time.NewTicker(diskPollInterval)
 	defer ticker.Stop()

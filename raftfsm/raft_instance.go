@@ -83,8 +83,8 @@ func (f applyFuture) Error() error {
 	return err
 }
 
-// sharedTransport keeps a Raft that ends from closing the transport, which the next one needs. It also fills
-// hollow entries.
+// sharedTransport keeps a Raft that ends from closing the transport, which the next one needs. It also replaces stub
+// entries with whole ones.
 type sharedTransport struct {
 	*link.Transport
 	logs raft.LogStore
@@ -119,7 +119,8 @@ func (sharedTransport) Close() error { return nil }
 
 func (i *raftInstance) now() *raft.Raft { return i.current.Load() }
 
-// State returns Raft's role. A candidate that has lost follows the winner, but keeps its name until Raft's timeout.
+// State returns Raft's role. A candidate that has lost follows the winner, but Raft reports it as a candidate until its
+// timeout. State reports it as a follower.
 func (i *raftInstance) State() raft.RaftState {
 	state := i.now().State()
 	if _, leader := i.LeaderWithID(); state == raft.Candidate && leader != "" {

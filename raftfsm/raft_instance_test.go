@@ -23,7 +23,7 @@ func TestLateVoteDoesNotCountInALaterTerm(t *testing.T) {
 	withStarvable(t, func(t *testing.T, c *starvable) {
 		const late = 4 * time.Second
 		candidate := c.nodes[c.other(c.leader())]
-		_, _ = candidate.canvass(candidate.raft.CurrentTerm(), time.Now()) // makes the connections
+		_, _ = candidate.preVote(candidate.raft.CurrentTerm(), time.Now()) // makes the connections
 		synctest.Wait()
 		for _, from := range c.addrs {
 			c.wires.Delay(from, c.addrs[candidate.id], late)

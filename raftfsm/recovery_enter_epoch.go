@@ -64,7 +64,7 @@ func (n *Node) dropConnections() {
 	wasSuspended := n.mesh.Suspend(true)
 	n.mesh.Suspend(wasSuspended)
 	n.peers.CloseStreams()
-	n.peers.EndRests()
+	n.peers.ResumeReplication()
 }
 
 // belongsToRecovery reports whether this node and a node of another epoch take part in the same recovery, and one of
@@ -171,7 +171,7 @@ func (n *Node) adjustOwnVote() {
 // a vote to a member that can have one.
 func (n *Node) takeVoteOfWorker(node string) error {
 	return n.changeSeats(func() error {
-		members := n.standings()
+		members := n.memberStates()
 		demotion := votes.Change{Action: votes.Demote, Node: node}
 		if votes.KeepsMajority(members, demotion) {
 			return n.changeSeat(demotion)

@@ -24,13 +24,13 @@ type clusterEpoch struct {
 	raft      atomic.Pointer[raftInstance]
 
 	mu         sync.Mutex
-	met        map[string]meeting    // with nodes of other epochs
-	warned     map[string]mesh.Epoch // those that were logged
-	superseded error                 // set when a node of a later epoch was met
+	mismatches map[string]epochMismatch // the newest one for each node
+	warned     map[string]mesh.Epoch    // those that were logged
+	superseded error                    // set when a node of a later epoch was seen
 }
 
-// meeting is the last time that a node was refused for its epoch.
-type meeting struct {
+// An epochMismatch says when a node was refused for its epoch, and which epoch it had.
+type epochMismatch struct {
 	epoch mesh.Epoch
 	at    time.Time
 }
@@ -66,11 +66,11 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	peerIs := ours.Compare(theirs)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.met == nil {
-		e.met = map[string]meeting{}
+	if e.mismatches == nil {
+		e.mismatches = map[string]epochMismatch{}
 		e.warned = map[string]mesh.Epoch{}
 	}
-	e.met[node] = meeting{theirs, time.Now()}
+	e.mismatches[node] = epochMismatch{theirs, time.Now()}
 	if n.belongsToRecovery(node, ours, theirs) {
 		return
 	}
@@ -120,18 +120,18 @@ func (e *clusterEpoch) isLeftBehind(node string) bool {
 	ours, _ := e.current()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return ours.Compare(e.met[node].epoch) == mesh.Older
+	return ours.Compare(e.mismatches[node].epoch) == mesh.Older
 }
 
 // givenUpError returns an error if a recovery has given up this running node, which a node of a later epoch shows.
 // That node must be a member or a peer, because the mesh compares epochs before it compares the identities of
-// clusters. It must also have been met lately, because a person may have ended that recovery, and kept this cluster.
+// clusters. It must also have been seen recently, because a person may have ended that recovery, and kept this cluster.
 func (n *Node) givenUpError() error {
 	ours, _ := n.epoch.current()
 	n.epoch.mu.Lock()
 	refused := maps.Clone(n.epoch.warned)
 	maps.DeleteFunc(refused, func(node string, _ mesh.Epoch) bool {
-		return time.Since(n.epoch.met[node].at) > hearsayLeases*n.cfg.Cluster.lease()
+		return time.Since(n.epoch.mismatches[node].at) > reportLeases*n.cfg.Cluster.lease()
 	})
 	n.epoch.mu.Unlock()
 	for node, theirs := range refused {

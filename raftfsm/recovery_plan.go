@@ -61,7 +61,7 @@ func planRecovery(members raft.Configuration, leader string, nodes []survivor) (
 		hasVote[string(s.ID)] = s.Suffrage == raft.Voter
 	}
 	for _, s := range nodes {
-		answering[s.Node] = s.counts()
+		answering[s.Node] = s.canVote()
 	}
 	if hasMajority(hasVote, answering, "") {
 		return RecoveryPlan{}, members, refusef("a majority of the voters answers, so the cluster needs no recovery; " +

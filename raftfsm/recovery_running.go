@@ -23,8 +23,8 @@ import (
 //
 //  1. A request goes to the survivor with the most complete log, which plans the next epoch. It carries out one
 //     plan at a time.
-//  2. Each survivor checks the plan against what it sees itself, and writes a pledge to its disk. It then refuses
-//     other plans for a while. So two plans that share a survivor never both begin.
+//  2. Each survivor checks the plan against what it sees itself, and writes its consent to disk, as a pledge. It then
+//     refuses other plans for a while. So two plans that share a survivor never both begin.
 //  3. The planning node begins the epoch as its only voter, with the steps of a peers file. This decides the recovery.
 //  4. A survivor that meets a node of the pledged epoch takes the same steps, also after a restart
 //     (recovery_enter_epoch.go). Then it catches up, and gets a vote as any member does.
@@ -34,7 +34,7 @@ import (
 // runningRecovery is what a node remembers during such a recovery.
 type runningRecovery struct {
 	lock  chan struct{} // held from step 2 to step 3, and during step 4
-	begun chan struct{} // signals that a node of the pledged epoch was met
+	begun chan struct{} // signals that a node of the pledged epoch was seen
 
 	pledge    atomic.Pointer[storage.Pledge]
 	pledging  chan struct{} // held while the pledge changes
@@ -48,8 +48,8 @@ func newRunningRecovery() *runningRecovery {
 // silentAfter returns how long a node must be silent before a recovery gives it up.
 func (c *Cluster) silentAfter() time.Duration { return 2 * c.askTimeout() }
 
-// pledgeBinds returns how long a survivor refuses other plans after a pledge.
-func (c *Cluster) pledgeBinds() time.Duration { return 4 * c.lease() }
+// pledgeDuration returns how long a survivor refuses other plans after a pledge.
+func (c *Cluster) pledgeDuration() time.Duration { return 4 * c.lease() }
 
 // recoveryRequest is the question askRecover.
 type recoveryRequest struct {
@@ -65,7 +65,7 @@ type pledgeRequest struct {
 }
 
 // PlanRecovery returns how Recover would continue a cluster that has lost its majority. It changes nothing. The error
-// is ErrRefused if the cluster needs no recovery, or a node is in the way.
+// is ErrRefused if the cluster needs no recovery, or the condition of a node prevents one.
 func (n *Node) PlanRecovery(ctx context.Context) (RecoveryPlan, error) {
 	return n.leadRecovery(ctx, recoveryRequest{})
 }
@@ -170,7 +170,7 @@ func (n *Node) leadRecovery(ctx context.Context, req recoveryRequest) (RecoveryP
 
 // passRecoveryOn asks a survivor with a more complete log to lead the recovery.
 func (n *Node) passRecoveryOn(ctx context.Context, node string, req recoveryRequest) (plan RecoveryPlan, err error) {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Cluster.pledgeBinds())
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Cluster.pledgeDuration())
 	defer cancel()
 	err = n.askAbout(ctx, node, askRecover, req, &plan)
 	if err != nil && req.Epoch != "" && !errors.Is(err, ErrRefused) {
@@ -234,7 +234,7 @@ func (n *Node) pledge(ctx context.Context, req pledgeRequest) error {
 		return refusef("the log of node %q has changed meanwhile; ask for the plan again", n.id)
 	}
 	earlier := r.pledge.Load().Epoch()
-	left := n.cfg.Cluster.pledgeBinds() - time.Since(r.pledgedAt)
+	left := n.cfg.Cluster.pledgeDuration() - time.Since(r.pledgedAt)
 	if earlier.Compare(next.Epoch()) == mesh.Apart && left > 0 {
 		return refusef("node %q has just agreed to another recovery; ask for the plan again in %v", n.id, left.Truncate(time.Second)+time.Second)
 	}

@@ -38,8 +38,8 @@ type survivor struct {
 	MayRejoin bool             `json:"may_rejoin"`
 }
 
-// counts reports whether the node would give its vote in an election.
-func (s survivor) counts() bool { return s.Condition == isSound || s.Condition == isOlder }
+// canVote reports whether the node would give its vote in an election.
+func (s survivor) canVote() bool { return s.Condition == isSound || s.Condition == isOlder }
 
 // describeSelf returns this node's answer to askSurvivor.
 func (n *Node) describeSelf() (survivor, error) {
@@ -75,12 +75,12 @@ func (srv *rpcServer) answerSurvivor() (code byte, answer []byte) {
 }
 
 // askSurvivors asks other nodes at the same time whether they have survived, and yields each answer as it comes. It
-// asks a silent node again until patience has passed, because its connection may have just been dropped.
-func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.Duration) iter.Seq[survivor] {
+// asks a silent node again until timeout has passed, because its connection may have just been dropped.
+func (n *Node) askSurvivors(ctx context.Context, nodes []string, timeout time.Duration) iter.Seq[survivor] {
 	return func(yield func(survivor) bool) {
 		var asking sync.WaitGroup
 		defer asking.Wait()
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		answers := make(chan survivor, len(nodes))
 		for _, node := range nodes {

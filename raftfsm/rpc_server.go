@@ -138,7 +138,7 @@ func (srv *rpcServer) leads() bool { return srv.isOpen() && srv.node.IsLeader() 
 // noteContact counts a question of a member as a sign of life.
 func (srv *rpcServer) noteContact(from string) {
 	if srv.leads() && srv.node.isMember(from) {
-		srv.node.renewals.noteCall(from)
+		srv.node.renewals.noteRequest(from)
 	}
 }
 

@@ -11,14 +11,16 @@ import (
 // newMembersMax is how many members that join at one moment get the snapshot first. Further ones may get the log.
 const newMembersMax = 64
 
-// paysForNewMember reports whether a new member should get a fresh snapshot. Applying a long log at full speed takes
-// twice the memory of loading its result, and writes several times as much.
-func paysForNewMember(g storage.Growth) bool { return g.Bytes+g.Saved > max(8<<20, g.SnapshotSize/8) }
+// isWorthSnapshotForJoin reports whether a new member should get a fresh snapshot. Applying a long log at full speed
+// takes twice the memory of loading its result, and writes several times as much.
+func isWorthSnapshotForJoin(g storage.Growth) bool {
+	return g.Bytes+g.Saved > max(8<<20, g.SnapshotSize/8)
+}
 
 // snapshotForNewMember takes a snapshot of a long log, before Raft can send that log to a node that joins. It
 // waits only for a part of the time that the node has for its start.
 func (n *Node) snapshotForNewMember(node string) {
-	if n.isMember(node) || !paysForNewMember(n.logs.Growth()) {
+	if n.isMember(node) || !isWorthSnapshotForJoin(n.logs.Growth()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.StartTimeout/4)
@@ -36,7 +38,7 @@ func (n *Node) snapshotForNewMember(node string) {
 // snapshotFirstLog makes Raft send its snapshot to a new member. The log is kept from its first entry until there
 // is a second snapshot, and Raft would send all of it. Each admission allows one try, because the snapshot may be damaged.
 type snapshotFirstLog struct {
-	hollowingLog
+	stubbingLog
 	node *Node
 }
 
@@ -51,5 +53,5 @@ func (s snapshotFirstLog) GetLog(index uint64, l *raft.Log) error {
 		default:
 		}
 	}
-	return s.hollowingLog.GetLog(index, l)
+	return s.stubbingLog.GetLog(index, l)
 }

@@ -158,7 +158,7 @@ func (client *Client) connTo(ctx context.Context, node string) (*clientConn, err
 
 // probe connects to a node, and hangs up.
 func (client *Client) probe(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, client.watch.Lag.StretchDial(2*client.watch.patience))
+	ctx, cancel := context.WithTimeout(ctx, client.watch.Lag.StretchDial(2*client.watch.timeout))
 	defer cancel()
 	conn, err := client.mesh.Dial(ctx, mesh.Commands, node)
 	if err != nil {

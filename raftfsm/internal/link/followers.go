@@ -9,12 +9,12 @@ import (
 	"github.com/chronos-go/chronos/internal/base/aligned"
 )
 
-// restMax is how long Raft sends nothing to a follower that has all entries, and knows that they are committed.
-const restMax = time.Second
+// idlePauseMax is how long replication pauses for a follower that has all entries, and knows that they are committed.
+const idlePauseMax = time.Second
 
-// repeatsBeforeRest lets Raft first do what has queued up while the follower was behind. A leadership transfer
+// repeatsBeforePause lets Raft first do what has queued up while the follower was behind. A leadership transfer
 // waits for such a request.
-const repeatsBeforeRest = 2
+const repeatsBeforePause = 2
 
 // A Contact is the newest request by which a follower has accepted this node as its leader.
 type Contact struct {
@@ -33,7 +33,7 @@ type followers struct {
 	requests uint64
 	byID     map[raft.ServerID]*follower
 	answered event
-	hasNews  event // ends the rest of all followers
+	resume   event // ends the pause of all idle followers
 }
 
 type follower struct {
@@ -97,7 +97,7 @@ func (fs *followers) noteAnswer(id raft.ServerID, req *raft.AppendEntriesRequest
 		return
 	}
 	if resp.Term > req.Term { // Raft steps down when it gets this answer itself
-		fs.hasNews.fire()
+		fs.resume.fire()
 		return
 	}
 	f.Request = max(f.Request, c.Request)
@@ -179,22 +179,22 @@ func (t *Transport) NextContact() <-chan struct{} {
 	return t.followers.answered.next()
 }
 
-// AppendEntriesPipeline refuses pipelining, which can deadlock (raft #612), and would send hollow entries. Raft asks
-// for it after each successful request. So this is also where a follower that lacks nothing rests: Raft would
-// repeat the commit index to it 33 times a second.
+// AppendEntriesPipeline refuses pipelining, which can deadlock (raft #612), and would send stub entries. Raft asks for
+// it after each successful request. So this is also where replication pauses for a follower that lacks nothing.
+// Otherwise Raft would repeat the commit index to it 33 times a second.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	fs := &t.followers
 	fs.mu.Lock()
 	var committed uint64
-	if f := fs.byID[id]; f != nil && f.repeats >= repeatsBeforeRest {
+	if f := fs.byID[id]; f != nil && f.repeats >= repeatsBeforePause {
 		committed = f.committed
 	}
-	news := fs.hasNews.next()
+	resumed := fs.resume.next()
 	fs.mu.Unlock()
 	if committed > 0 && t.endsAt(committed) {
 		select {
-		case <-news:
-		case <-aligned.Next(restMax):
+		case <-resumed:
+		case <-aligned.Next(idlePauseMax):
 		case <-t.streams.done:
 		}
 	}
@@ -207,9 +207,9 @@ func (t *Transport) endsAt(index uint64) bool {
 	return err == nil && last == index
 }
 
-// EndRests lets Raft send to all followers again. Call it when the log has grown.
-func (t *Transport) EndRests() {
+// ResumeReplication ends the pauses of idle followers. Call it when the log has grown.
+func (t *Transport) ResumeReplication() {
 	t.followers.mu.Lock()
 	defer t.followers.mu.Unlock()
-	t.followers.hasNews.fire()
+	t.followers.resume.fire()
 }

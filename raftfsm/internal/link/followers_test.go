@@ -16,8 +16,8 @@ func TestFollowerRestsOnlyAfterRepeats(t *testing.T) {
 	for i, req := range []*raft.AppendEntriesRequest{entry, commit, heartbeat, commit, commit, uncommitted} {
 		contact := Contact{Request: fs.noteRequest("b", req)}
 		fs.noteAnswer("b", req, &raft.AppendEntriesResponse{Term: 1, Success: true}, contact)
-		if rests := fs.byID["b"].repeats >= repeatsBeforeRest; rests != (i == 4) {
-			t.Errorf("after request %d, it rests: %v", i, rests)
+		if pauses := fs.byID["b"].repeats >= repeatsBeforePause; pauses != (i == 4) {
+			t.Errorf("after request %d, it pauses: %v", i, pauses)
 		}
 	}
 }

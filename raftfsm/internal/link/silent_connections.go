@@ -32,17 +32,17 @@ type SilenceWatch struct {
 	// Lag lengthens all waits for other nodes. Replace it only before the first connection.
 	Lag *cpulag.Meter
 
-	patience time.Duration // for each step of a check
-	log      *slog.Logger
+	timeout time.Duration // for each step of a check
+	log     *slog.Logger
 
 	mu    sync.Mutex
 	conns map[*watchedConn]struct{}
 }
 
-// NewSilenceWatch returns a watch that waits for patience before it checks a silent connection, and after each
+// NewSilenceWatch returns a watch that waits for timeout before it checks a silent connection, and after each
 // step of the check.
-func NewSilenceWatch(patience time.Duration, log *slog.Logger) *SilenceWatch {
-	return &SilenceWatch{Lag: new(cpulag.Meter), patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
+func NewSilenceWatch(timeout time.Duration, log *slog.Logger) *SilenceWatch {
+	return &SilenceWatch{Lag: new(cpulag.Meter), timeout: timeout, log: log, conns: map[*watchedConn]struct{}{}}
 }
 
 // silenceCheck has the questions that distinguish a dead connection from a busy peer.
@@ -85,15 +85,15 @@ func (w *SilenceWatch) add(conn net.Conn, node string, check silenceCheck) *watc
 func (w *SilenceWatch) drop(dead *watchedConn) {
 	w.log.Warn("chronos: a connection to another node has stopped answering; making a new one", "node", dead.node,
 		"advice", "if this repeats, look for a firewall or NAT that drops connections")
-	doomed := []*watchedConn{dead}
+	toClose := []*watchedConn{dead}
 	w.mu.Lock()
 	for c := range w.conns {
 		if c.node == dead.node && c.isIdle() {
-			doomed = append(doomed, c)
+			toClose = append(toClose, c)
 		}
 	}
 	w.mu.Unlock()
-	for _, c := range doomed {
+	for _, c := range toClose {
 		c.Close()
 	}
 }
@@ -110,7 +110,7 @@ func (c *watchedConn) asked(bytes int) {
 	defer c.mu.Unlock()
 	if c.open == 0 {
 		c.since = time.Now()
-		c.timer.Reset(c.watch.patience)
+		c.timer.Reset(c.watch.timeout)
 	}
 	c.open += int64(bytes)
 }
@@ -173,7 +173,7 @@ func (c *watchedConn) checkIfSilent() {
 	defer c.mu.Unlock()
 	c.endCheck = nil
 	if !c.closed {
-		c.timer.Reset(c.watch.patience)
+		c.timer.Reset(c.watch.timeout)
 	}
 }
 
@@ -186,7 +186,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 		return false
 	}
 	travel := min(time.Duration(c.open)*(time.Second/slowestLink), RaftTimeout)
-	if left := c.watch.Lag.Stretch(c.watch.patience) + travel - time.Since(c.since); left > 0 {
+	if left := c.watch.Lag.Stretch(c.watch.timeout) + travel - time.Since(c.since); left > 0 {
 		c.timer.Reset(left)
 		return false
 	}
@@ -199,7 +199,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 func (c *watchedConn) isDead(ctx context.Context) bool {
 	staysSilent := func() bool {
 		select {
-		case <-time.After(c.watch.Lag.Stretch(c.watch.patience)):
+		case <-time.After(c.watch.Lag.Stretch(c.watch.timeout)):
 		case <-ctx.Done():
 		}
 		return ctx.Err() == nil

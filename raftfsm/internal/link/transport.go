@@ -42,21 +42,21 @@ func NewTransport(streams *StreamLayer, logs *storage.LogStore, answerDue time.D
 	return &Transport{NetworkTransport: network, logs: logs, streams: streams, answerDue: answerDue}
 }
 
-// spareMin is the least time that a follower gets for the entries after its snapshot. Otherwise it gets twice
+// retainMin is the least time that a follower gets for the entries after its snapshot. Otherwise it gets twice
 // the time in which they were written.
-const spareMin = time.Minute
+const retainMin = time.Minute
 
 // InstallSnapshot returns when the follower has loaded the snapshot. It keeps the log from being shortened beyond
 // that snapshot. With a large state and much work, the follower would otherwise need the next snapshot whenever it
 // has loaded one, and never catch up.
 func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	began := time.Now()
-	release := t.logs.Spare(req.LastLogIndex) // Raft reads the term of the snapshot's last entry, too
+	release := t.logs.Retain(req.LastLogIndex) // Raft reads the term of the snapshot's last entry, too
 	err := t.NetworkTransport.InstallSnapshot(id, to, req, resp, data)
 	if err != nil || !resp.Success {
 		release(0)
 	} else {
-		release(max(2*time.Since(began), spareMin))
+		release(max(2*time.Since(began), retainMin))
 	}
 	return err
 }

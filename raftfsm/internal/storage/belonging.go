@@ -7,10 +7,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// People unpack a backup over the old directory, and copy into the same target night after night. That replaces the files
-// whose names never change: raft.db, raft.last, and the state's CURRENT and APPLIED. Snapshots and Badger's files get ever
-// new names, so those of another time stay. Index and term do not give them away, because a node that was set back uses
-// the same numbers again.
+// People unpack a backup over the old directory, and copy into the same target night after night. That replaces the
+// files whose names never change: raft.db, raft.last, and the state's CURRENT and APPLIED. Snapshots and Badger's files
+// get ever new names, so those of another time stay. Index and term do not identify them, because a node that was
+// restored from an older copy uses the same numbers again.
 //
 // A single node starts from its log, and from the files that belong to that log. The others are strays. This file
 // decides which is which, and reads and changes nothing.
@@ -26,8 +26,8 @@ type logEnd struct {
 	isCopy    bool // of a running directory; see liveCopy
 }
 
-// claim is the entry of the log at which a snapshot or a state says that it ends.
-type claim struct {
+// A fileEnd is the log entry at which a snapshot or a state ends, according to that file itself.
+type fileEnd struct {
 	Position
 	stamp   entryStamp // zero if unknown
 	takenAt time.Time  // to the millisecond; zero if unknown
@@ -41,8 +41,8 @@ type stampedEntry struct {
 	stamp entryStamp
 }
 
-// note shows the claim an intact entry of the log. The order does not matter.
-func (c *claim) note(e stampedEntry) {
+// note keeps an intact entry of the log if it is one of the two nearest. Entries may come in any order.
+func (c *fileEnd) note(e stampedEntry) {
 	switch {
 	case e.Index <= c.Index && e.Index > c.atOrBefore.Index:
 		c.atOrBefore = e
@@ -52,19 +52,19 @@ func (c *claim) note(e stampedEntry) {
 }
 
 // isRefuted reports whether the entries of the log cannot have led to the file, unless a clock was set back.
-func (c *claim) isRefuted() bool {
+func (c *fileEnd) isRefuted() bool {
 	isOlderThanEntry := !c.takenAt.IsZero() && c.takenAt.UnixMilli() < time.Unix(0, c.atOrBefore.stamp.appendedAt).UnixMilli()
 	return c.contradictsLog() || (isOlderThanEntry && !c.hasComparableStamp())
 }
 
 // contradictsLog is isRefuted without trust in any clock.
-func (c *claim) contradictsLog() bool {
+func (c *fileEnd) contradictsLog() bool {
 	before := c.atOrBefore
 	hasOtherTerm := c.Term < before.Term || (before.Index == c.Index && c.Term != before.Term) || (c.after.Index != 0 && c.Term > c.after.Term)
 	return hasOtherTerm || (c.hasComparableStamp() && c.stamp != before.stamp)
 }
 
-func (c *claim) hasComparableStamp() bool {
+func (c *fileEnd) hasComparableStamp() bool {
 	return c.atOrBefore.Index == c.Index && c.stamp != entryStamp{}
 }
 
@@ -78,7 +78,7 @@ const (
 )
 
 // judgeSnapshot decides about a snapshot that has the ID of the log.
-func (e *logEnd) judgeSnapshot(c *claim) verdict {
+func (e *logEnd) judgeSnapshot(c *fileEnd) verdict {
 	reached := max(e.last, e.watermark, e.state.Flushed)
 	switch {
 	case c.isRefuted():
@@ -87,7 +87,7 @@ func (e *logEnd) judgeSnapshot(c *claim) verdict {
 		return belongs
 	case e.isCopy && e.hasTree && e.last >= e.mustReach, e.isComplete():
 		return stray
-	case c.Index <= reached: // the log has lost its end, by damage or by a tear
+	case c.Index <= reached: // the log has lost its end, by damage or in a torn copy
 		return belongs
 	case e.isCopy:
 		return stray
@@ -97,7 +97,7 @@ func (e *logEnd) judgeSnapshot(c *claim) verdict {
 
 // judgeState decides about a sound state. Badger replays each of its logs that it finds, so a stray one can
 // take a state beyond the entry that was copied. With only one of them, the state has what raft.db lacks.
-func (e *logEnd) judgeState(c *claim) verdict {
+func (e *logEnd) judgeState(c *fileEnd) verdict {
 	isBeyond := e.last > 0 && c.Index > max(e.last, e.state.Flushed)
 	mayHaveStrayLog := e.state.Logs > 1 && (e.isCopy || (e.hasMetas && c.Index > e.watermark))
 	if c.isRefuted() || (isBeyond && mayHaveStrayLog) {

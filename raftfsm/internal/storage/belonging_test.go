@@ -14,21 +14,21 @@ func TestRefutedClaims(t *testing.T) {
 	log := []stampedEntry{{at(2, 10), stampAt(10)}, {at(3, 11), stampAt(11)}, {at(5, 20), stampAt(20)}, {at(6, 21), stampAt(21)}}
 	rng := testseed.Rand(t)
 	for name, c := range map[string]struct {
-		claim
+		fileEnd
 		want bool
 	}{
-		"at an entry":                  {claim{Position: at(3, 11)}, false},
-		"with a higher term":           {claim{Position: at(4, 11)}, true},
-		"with another stamp":           {claim{Position: at(3, 11), stamp: stampAt(12)}, true},
-		"after the clock was set back": {claim{Position: at(3, 11), stamp: stampAt(11), takenAt: time.Unix(5, 0)}, false},
-		"taken before its entry":       {claim{Position: at(3, 11), takenAt: time.Unix(10, 0)}, true},
-		"taken in its millisecond":     {claim{Position: at(3, 11), takenAt: time.Unix(11, 0)}, false},
-		"before the log":               {claim{Position: at(2, 9), stamp: stampAt(9), takenAt: time.Unix(9, 0)}, false},
-		"before it with a higher term": {claim{Position: at(3, 9)}, true},
-		"in a gap":                     {claim{Position: at(4, 15)}, false},
-		"there with a lower term":      {claim{Position: at(2, 15)}, true},
-		"there with a higher term":     {claim{Position: at(6, 15)}, true},
-		"after the log":                {claim{Position: at(7, 30)}, false},
+		"at an entry":                  {fileEnd{Position: at(3, 11)}, false},
+		"with a higher term":           {fileEnd{Position: at(4, 11)}, true},
+		"with another stamp":           {fileEnd{Position: at(3, 11), stamp: stampAt(12)}, true},
+		"after the clock was set back": {fileEnd{Position: at(3, 11), stamp: stampAt(11), takenAt: time.Unix(5, 0)}, false},
+		"taken before its entry":       {fileEnd{Position: at(3, 11), takenAt: time.Unix(10, 0)}, true},
+		"taken in its millisecond":     {fileEnd{Position: at(3, 11), takenAt: time.Unix(11, 0)}, false},
+		"before the log":               {fileEnd{Position: at(2, 9), stamp: stampAt(9), takenAt: time.Unix(9, 0)}, false},
+		"before it with a higher term": {fileEnd{Position: at(3, 9)}, true},
+		"in a gap":                     {fileEnd{Position: at(4, 15)}, false},
+		"there with a lower term":      {fileEnd{Position: at(2, 15)}, true},
+		"there with a higher term":     {fileEnd{Position: at(6, 15)}, true},
+		"after the log":                {fileEnd{Position: at(7, 30)}, false},
 	} {
 		for _, i := range rng.Perm(len(log)) {
 			c.note(log[i])
@@ -64,7 +64,7 @@ func TestFilesAfterLog(t *testing.T) {
 	} {
 		e := logEnd{last: 10, watermark: 10, state: store.Survey{Flushed: 10, Logs: 2}, hasTree: true, hasMetas: true}
 		c.change(&e)
-		file := &claim{Position: Position{Term: 1, Index: index}}
+		file := &fileEnd{Position: Position{Term: 1, Index: index}}
 		if snapshot, state := e.judgeSnapshot(file), e.judgeState(file); snapshot != c.snapshot || state != c.state {
 			t.Errorf("%s: snapshot %d, state %d", name, snapshot, state)
 		}

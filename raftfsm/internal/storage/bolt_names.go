@@ -57,7 +57,7 @@ func (n *boltNames) check() error {
 		return fmt.Errorf("holds the setting %q without %q", keyVoteCandidate, keyVoteTerm)
 	}
 	lacksOne := slices.ContainsFunc(firstSettings, lacks) || lacks(keyVoteTerm) != lacks(keyVoteCandidate)
-	// A node that has never voted lacks both settings of a vote. So does one in which a stretch of damage has hit both
+	// A node that has never voted lacks both settings of a vote. So does one in which one damaged range covers both
 	// names. Their lengths are elsewhere in the page.
 	otherLength := func(name string) bool { return len(name) != len(keyVoteTerm) }
 	mayHideVote := lacks(keyVoteTerm) && len(slices.DeleteFunc(slices.Clone(n.doubtful), otherLength)) >= 2

@@ -106,7 +106,7 @@ type Directory struct {
 	startPoint *raft.SnapshotMeta // see SnapshotsForStart; nil if there is none
 
 	hadTornCopy bool // at the start
-	owedMark    *disk.Running
+	pendingMark *disk.Running
 }
 
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
@@ -140,7 +140,7 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	d.startPoint = r.startPoint
-	d.owedMark = r.owedMark
+	d.pendingMark = r.pendingMark
 	d.hadTornCopy = readTornCopy(cfg.Dir) != nil
 	for _, m := range r.newMembers {
 		d.Survivors = append(d.Survivors, m.Node)

@@ -20,29 +20,29 @@ func MarkDiverged(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, divergedName), []byte(reason+"\n"))
 }
 
-// gaveWayName is the file that marks a directory which is not needed any more: its cluster has ended, or has gone on
+// abandonedName is the file that marks a directory which is not needed any more: its cluster has ended, or has gone on
 // without it. The file contains the reason.
-const gaveWayName = "gave-way"
+const abandonedName = "gave-way"
 
-// MarkGivenWay makes the next start move the content of a directory to quarantine and begin with an empty one.
-func MarkGivenWay(dir, reason string) error {
-	return store.WriteDurably(filepath.Join(dir, gaveWayName), []byte(reason+"\n"))
+// MarkAbandoned makes the next start move the content of a directory to quarantine and begin with an empty one.
+func MarkAbandoned(dir, reason string) error {
+	return store.WriteDurably(filepath.Join(dir, abandonedName), []byte(reason+"\n"))
 }
 
-// quarantineGivenWay moves the files of a directory that MarkGivenWay has marked to quarantine. A start without a
+// quarantineAbandoned moves the files of a directory that MarkAbandoned has marked to quarantine. A start without a
 // cluster removes the mark instead, because the directory may then get jobs that exist only there. So does a start with
 // a PeersFile, by which an operator recovers a cluster from these files.
-func (r *recovery) quarantineGivenWay() error {
+func (r *recovery) quarantineAbandoned() error {
 	_, peersErr := os.Stat(filepath.Join(r.cfg.Dir, PeersFile))
 	if r.cfg.Cluster == nil || peersErr == nil {
-		if err := disk.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {
+		if err := disk.Remove(filepath.Join(r.cfg.Dir, abandonedName)); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		} else if err != nil {
 			return err
 		}
 		return disk.SyncDir(r.cfg.Dir)
 	}
-	return r.quarantineIfMarked(gaveWayName, func(to, why string) {
+	return r.quarantineIfMarked(abandonedName, func(to, why string) {
 		r.log.Info("chronos: the last process has given way; moved its files to quarantine, starting with an empty directory", "moved_to", to, "reason", why)
 	})
 }

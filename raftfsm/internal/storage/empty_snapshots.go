@@ -46,9 +46,9 @@ func (s *snapshotStore) isEmpty(m *raft.SnapshotMeta) bool {
 	return m.Size == s.headerSize(m) || (err == nil && info.Size() < m.Size)
 }
 
-// spoilIfEmpty makes the checksum of a snapshot fail if it was written without content. Earlier releases would take
-// it for intact otherwise.
-func (s *snapshotStore) spoilIfEmpty(m *raft.SnapshotMeta) error {
+// invalidateIfEmpty makes the checksum of a snapshot fail if it was written without content. Earlier releases would
+// treat it as intact otherwise.
+func (s *snapshotStore) invalidateIfEmpty(m *raft.SnapshotMeta) error {
 	if m.Size != s.headerSize(m) {
 		return nil
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// entryStamp tells a log entry from another with the same index and term, which a node writes after it was set back.
+// entryStamp tells a log entry from another with the same index and term, which a node writes after it was restored
+// from an older copy.
 type entryStamp struct {
 	appendedAt int64 // in nanoseconds
 	checksum   uint32

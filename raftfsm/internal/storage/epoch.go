@@ -51,10 +51,10 @@ type listedMember struct {
 // of names and roles>". number counts the recoveries. The hash leaves out addresses, so survivors
 // agree on it even if they list different ones.
 //
-// occasion is hashed, too. It is empty for a peers file, whose survivors cannot agree on more than the list.
-func (s memberList) epoch(number uint64, occasion string) mesh.Epoch {
+// salt is hashed, too. It is empty for a peers file, whose survivors cannot agree on more than the list.
+func (s memberList) epoch(number uint64, salt string) mesh.Epoch {
 	h := sha256.New()
-	fmt.Fprint(h, occasion)
+	fmt.Fprint(h, salt)
 	for _, m := range s.sorted() {
 		fmt.Fprintf(h, "%s %t\n", m.Node, m.Worker)
 	}

@@ -161,7 +161,7 @@ func (s *snapshotStore) makeRoom(bytes int64) error {
 	return s.guard.CheckRoom(bytes)
 }
 
-// roomStep is how many bytes of a snapshot are written between two looks at the free space.
+// roomStep is how many bytes of a snapshot are written between two checks of the free space.
 const roomStep = 1 << 20
 
 // Write adds to a snapshot, which this node takes or its leader sends. It fails before it would fill the disk.

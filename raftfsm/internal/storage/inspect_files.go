@@ -119,8 +119,8 @@ func (e *evidence) stateLacksWritesOfSnapshot() bool {
 	return e.state.index < snapshotIndex && e.log.hasCommand(e.state.index+1, snapshotIndex)
 }
 
-// planForSuspectState plans the start with a state that opens, but that an earlier process took for
-// damaged. It is rebuilt if possible, and otherwise kept and verified.
+// planForSuspectState plans the start with a state that opens, but that an earlier process suspected of damage. It is
+// rebuilt if possible, and otherwise kept and verified.
 func (e *evidence) planForSuspectState() (plan, error) {
 	if p, err := e.planToRebuildState(e.state.suspectedDamage); err == nil {
 		return p, nil

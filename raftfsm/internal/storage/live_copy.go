@@ -29,7 +29,7 @@ type liveCopy struct {
 	baseHasJobs bool
 	torn        []string // the snapshots and the state that are of no use
 	strayState  []string // the state, if it is a stray
-	isMixed     bool     // the state is sound and of another log, which no tear explains
+	isMixed     bool     // the state is sound and of another log, which a torn copy does not explain
 }
 
 const (
@@ -37,8 +37,8 @@ const (
 	remedyCopy = "If the copy was put over other files, put it into an empty directory. Otherwise use another copy, or move the directory away to begin with an empty one"
 )
 
-// mendCopy turns a live copy into a directory that a crash could have left.
-func (r *recovery) mendCopy() error {
+// repairCopy turns a live copy into a directory that a crash could have left.
+func (r *recovery) repairCopy() error {
 	if !r.survey.isCopy {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (r *recovery) mendCopy() error {
 			return err
 		}
 	}
-	r.isMended = true
+	r.isRepairedCopy = true
 	return diskError(c.replaceLog())
 }
 
@@ -82,7 +82,7 @@ func (c *liveCopy) chooseSnapshot() error {
 		names = slices.DeleteFunc(names, func(name string) bool { return name == m.ID })
 		c.base = Position{Term: m.Term, Index: m.Index}
 		c.baseTime = takenAt(m)
-		c.baseHasJobs = true // a node takes none for its age before it has a job
+		c.baseHasJobs = true // a node renews its snapshot by age only if it has a job
 	}
 	for _, name := range names {
 		c.torn = append(c.torn, filepath.Join(snapshotDir, name))
@@ -107,7 +107,7 @@ func (c *liveCopy) chooseState() (err error) {
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	applied := state.Applied()
-	end := claim{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
+	end := fileEnd{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
 	c.salvage.each(end.note)
 	switch {
 	case end.Index > 0 && state.LogID() != c.logID:

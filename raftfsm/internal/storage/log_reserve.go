@@ -53,7 +53,7 @@ func (r *logReserve) complete() {
 		return
 	}
 	switch {
-	case r.allocatedTo == 0: // the file system sets nothing aside, so bytesLeft goes by the free space
+	case r.allocatedTo == 0: // the file system sets nothing aside, so bytesLeft uses the free space
 		r.size = r.largest
 	case store.Preallocate(r.file, used+r.largest):
 		r.size = r.largest

@@ -28,7 +28,7 @@ type raftStore interface {
 //   - Entries and settings have checksums. Bolt has none for its values.
 //   - A full disk is store.ErrDiskFull. After any other write error nothing is written any
 //     more, because nobody knows what a failed fsync has left on the disk.
-//   - A compaction spares the entries that the older snapshot needs, and those after a snapshot that a
+//   - A compaction keeps the entries that the older snapshot needs, and those after a snapshot that a
 //     follower is loading.
 //
 // Raft panics in its own goroutines if the stable store fails or a committed entry cannot be
@@ -42,10 +42,10 @@ type LogStore struct {
 	noSync    bool
 	deletions atomic.Uint64 // counts the calls that have deleted entries
 
-	// keepFrom returns the first entry, at least 1, that a compaction must spare; nil: Raft
+	// keepFrom returns the first entry, at least 1, that a compaction must keep; nil: Raft
 	// decides alone.
 	keepFrom func() uint64
-	spared   sparedEntries
+	retained retainedEntries
 
 	raftRuns  atomic.Bool // Raft has started: errors stop the node
 	closing   chan struct{}
@@ -68,7 +68,7 @@ type LogStore struct {
 
 	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
-	beforeFirst *raft.Log // see showTermOf; set while no Raft runs
+	beforeFirst *raft.Log // see exposeTermOf; set while no Raft runs
 
 	// replacingEnd is set from when Raft has deleted the end of the log until it has stored another.
 	replacingEnd atomic.Bool
@@ -259,9 +259,9 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 		return s.deleteEntries(from, to, true)
 	}
 	if s.keepFrom != nil {
-		to = min(to, s.keepFrom()-1) // spares what follows the older snapshot, in case the newer one is damaged
+		to = min(to, s.keepFrom()-1) // keeps what follows the older snapshot, in case the newer one is damaged
 	}
-	to = min(to, s.spared.first()-1)
+	to = min(to, s.retained.first()-1)
 	for ; from <= to; from += compactionStep {
 		if err := s.deleteEntries(from, min(to, from+compactionStep-1), false); err != nil {
 			return err
@@ -448,7 +448,8 @@ func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 	if s.reserve == nil {
 		return 0, 0
 	}
-	// A disk counts as full while it has some space left, of which a small reserve takes what it lacks.
+	// A disk counts as full while it still has some free space. A small reserve uses that space to grow to its largest
+	// size.
 	if int64(diskFree) > s.reserve.largest {
 		s.reserve.complete()
 	}

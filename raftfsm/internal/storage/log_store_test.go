@@ -441,7 +441,7 @@ func TestLogShowsTermOfSnapshot(t *testing.T) {
 			_ = s.StoreLog(sampleLog(index))
 		}
 		var l raft.Log
-		got := s.showTermOf(&raft.SnapshotMeta{Index: c.index, Term: c.term})
+		got := s.exposeTermOf(&raft.SnapshotMeta{Index: c.index, Term: c.term})
 		if shows := s.GetLog(c.index, &l) == nil && l.Term == c.term; got != c.want || shows != c.want {
 			t.Errorf("%s: it reports %v, and shows the term: %v", name, got, shows)
 		}

@@ -43,18 +43,18 @@ type recovery struct {
 	evidence evidence
 	conf     raft.Configuration // the newest that a file has
 	// membersKnown reports whether a file has one. If not, conf is that of a new directory.
-	membersKnown  bool
-	epochByIndex  map[uint64]mesh.Epoch // epochs of those in the log, by entry
-	newMembers    memberList            // from the peers file; nil without one
-	logID         string
-	nodeID        string
-	earlierStarts *startsRecord // what startsFile said before this start; nil until this one is counted
-	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
-	grown         bool          // the log has begun as that of a single process
-	isMended      bool          // mendCopy has given a live copy a new raft.db
-	owedMark      *disk.Running
-	plan          plan
-	startPoint    *raft.SnapshotMeta
+	membersKnown   bool
+	epochByIndex   map[uint64]mesh.Epoch // epochs of those in the log, by entry
+	newMembers     memberList            // from the peers file; nil without one
+	logID          string
+	nodeID         string
+	earlierStarts  *startsRecord // what startsFile said before this start; nil until this one is counted
+	logDamage      error         // why raft.db is unusable, if AcceptLostWrites allows a new one
+	grown          bool          // the log has begun as that of a single process
+	isRepairedCopy bool          // repairCopy has given a live copy a new raft.db
+	pendingMark    *disk.Running
+	plan           plan
+	startPoint     *raft.SnapshotMeta
 }
 
 // newRecovery prepares to open the directory of cfg. It reads no file yet.
@@ -70,9 +70,9 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay,
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineAbandoned,
 		// Undo what copying has done to the directory of a single node.
-		r.findStrays, r.setAsideStrayFiles, r.mendCopy,
+		r.findStrays, r.setAsideStrayFiles, r.repairCopy,
 		// Inspect the files.
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.noteLogContents, r.readState,
 		r.checkCluster, r.abandonEmptyLog,
@@ -197,7 +197,7 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	if r.contents = r.survey.contents; r.contents != nil && !r.isMended {
+	if r.contents = r.survey.contents; r.contents != nil && !r.isRepairedCopy {
 		r.logs, err = r.contents.open(r.cfg.Dir, r.cfg.NoSync)
 	} else {
 		r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
@@ -363,7 +363,7 @@ func (r *recovery) choosePlan() (err error) {
 		return r.explainRefusal(err)
 	}
 	switch {
-	case r.isMended:
+	case r.isRepairedCopy:
 		r.log.Info("chronos: starting from the copy of a running directory", "path", r.cfg.Dir, "index", r.plan.lastIndex)
 		if r.plan.reason != "" {
 			r.plan.reason = reasonCopy

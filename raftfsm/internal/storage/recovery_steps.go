@@ -53,18 +53,18 @@ func (r *recovery) replaceState(why string) error {
 	}
 	r.log.Warn("chronos: moved state to quarantine; rebuilding it from snapshot and log", "moved_to", to, "reason", why,
 		"advice", "unless a crash explains this, check whether the disk is failing")
-	r.earlierStarts.rebuildReason = "" // or a start that fails later would condemn the new state
+	r.earlierStarts.rebuildReason = "" // or a start that fails later would mark the new state for a rebuild
 	isOnlyDamaged := r.evidence.state.err != nil || (r.evidence.state.suspectedDamage != "" && !r.evidence.state.termDiffersFromLog)
 	if isOnlyDamaged && !r.cfg.AcceptLostWrites {
-		if err := r.offerRoomOf(to); err != nil {
+		if err := r.markDispensable(to); err != nil {
 			return err
 		}
 	}
 	return r.openState()
 }
 
-// offerRoomOf marks a quarantined state as dispensable, and removes it at once if the rebuild may need its room.
-func (r *recovery) offerRoomOf(quarantined string) error {
+// markDispensable marks a quarantined state as dispensable, and removes it at once if the rebuild may need its room.
+func (r *recovery) markDispensable(quarantined string) error {
 	if err := disk.MarkDispensable(filepath.Dir(quarantined)); err != nil || r.guard.Spare() > 2*disk.Usage(quarantined) {
 		return err
 	}

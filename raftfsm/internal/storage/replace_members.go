@@ -51,8 +51,8 @@ func RecoveredMembers(before raft.Configuration, leader string, last Position, s
 		list = append(list, listedMember{Node: node, Worker: node != leader})
 	}
 	identity := IdentityOf(before)
-	occasion := fmt.Sprintf("%q %q %d %d\n", identity, lost, last.Term, last.Index)
-	conf := list.configurationIn(list.epoch(EpochOf(before).Number()+1, occasion), identity)
+	salt := fmt.Sprintf("%q %q %d %d\n", identity, lost, last.Term, last.Index)
+	conf := list.configurationIn(list.epoch(EpochOf(before).Number()+1, salt), identity)
 	for i, s := range conf.Servers {
 		if old := slices.IndexFunc(before.Servers, func(o raft.Server) bool { return o.ID == s.ID }); old >= 0 {
 			seat := SeatOf(before.Servers[old])

@@ -221,7 +221,7 @@ func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.S
 type snapshotSink struct {
 	raft.SnapshotSink
 	store   *snapshotStore
-	allowed int64 // bytes until the next look at the free space
+	allowed int64 // bytes until the next check of the free space
 }
 
 // Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and
@@ -240,7 +240,7 @@ func (s *snapshotSink) Close() error {
 	}
 	kept, err := s.store.listKept()
 	if len(kept) > 0 {
-		err = s.store.spoilIfEmpty(kept[0])
+		err = s.store.invalidateIfEmpty(kept[0])
 		s.store.onSnapshotTaken(kept[0])
 		_ = s.store.makeRoom(kept[0].Size) // for the next copy: one that the leader has sent becomes a state at once
 	}

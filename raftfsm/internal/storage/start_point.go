@@ -58,7 +58,7 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 	if r.plan.restore || applied.GetIndex() <= point.Index {
 		return nil
 	}
-	if newest != nil && !r.logs.showTermOf(newest) {
+	if newest != nil && !r.logs.exposeTermOf(newest) {
 		return nil
 	}
 	for _, listed := range r.contents.members {
@@ -78,13 +78,13 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 	return &point
 }
 
-// showTermOf lets Raft read the term of a snapshot's last entry from the log, and reports whether that is possible.
+// exposeTermOf lets Raft read the term of a snapshot's last entry from the log, and reports whether that is possible.
 // A leader needs the term to go on after it has sent the snapshot, and Raft remembers it only for the snapshot that
 // it has started from.
 //
 // If the log begins after that entry, an empty entry stands in for it. Raft never sends the stand-in, because it
 // sends an entry only if it can read the entry before.
-func (s *LogStore) showTermOf(m *raft.SnapshotMeta) bool {
+func (s *LogStore) exposeTermOf(m *raft.SnapshotMeta) bool {
 	if l, err := s.readEntry(m.Index); !errors.Is(err, raft.ErrLogNotFound) {
 		return err == nil && l.Term == m.Term
 	}

@@ -27,7 +27,7 @@ type survey struct {
 }
 
 type surveyedSnapshot struct {
-	claim
+	fileEnd
 	name  string
 	logID string // "" if it is damaged
 	// mayBeSent reports whether it can come from a leader, in which case it outranks the log.
@@ -52,7 +52,7 @@ func (r *recovery) findStrays() error {
 	}
 	var strays []string
 	for _, snapshot := range s.snapshots {
-		switch v := s.judgeSnapshot(&snapshot.claim); {
+		switch v := s.judgeSnapshot(&snapshot.fileEnd); {
 		case snapshot.logID != "" && snapshot.logID != s.logID:
 			strays = append(strays, snapshot.name)
 		case v != belongs && snapshot.mayBeSent:
@@ -186,12 +186,12 @@ func (r *recovery) setAsideStraySnapshots() error {
 	return r.setAside(paths)
 }
 
-// setAsideStrayState replaces an open state by an empty one, if it is a stray. mendCopy does that for a copy, but not
-// every copy is known as one: "rsync --inplace" over its own original breaks no seal.
+// setAsideStrayState replaces an open state by an empty one, if it is a stray. repairCopy does that for a copy, but not
+// every copy is known as one: after "rsync --inplace" over the original directory, disk.CopiedFrom sees no copy.
 func (r *recovery) setAsideStrayState() error {
 	applied := r.state.Applied()
-	end := &claim{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
-	if r.cfg.Cluster != nil || r.isMended || r.state.LogID() != r.logID || r.survey.judgeState(end) == belongs {
+	end := &fileEnd{Position: Position{Term: applied.GetTerm(), Index: applied.GetIndex()}}
+	if r.cfg.Cluster != nil || r.isRepairedCopy || r.state.LogID() != r.logID || r.survey.judgeState(end) == belongs {
 		return nil
 	}
 	if err := r.closeState(); err != nil {

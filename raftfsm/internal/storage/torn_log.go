@@ -34,8 +34,8 @@ type foundEntry struct {
 // leafMax is more than a leaf with the largest entries takes.
 const leafMax = 64 << 20
 
-// checksumsInTree returns the checksums of the entries that the tree of a raft.db leads to, up to its first tear. They
-// outrank what a killed write has left in free pages.
+// checksumsInTree returns the checksums of the entries that the tree of a raft.db leads to, up to its first torn page.
+// They outrank what a killed write has left in free pages.
 func checksumsInTree(path string) map[uint64]uint32 {
 	sums := map[uint64]uint32{}
 	decode := newEntryDecoder()

@@ -92,15 +92,15 @@ func (c *cluster) has(matches func(Member) bool) bool { return slices.ContainsFu
 
 // bestVoterFirst returns a copy of the members, sorted by how well each would serve as a voter.
 func bestVoterFirst(members []Member, stableAfter time.Duration) []Member {
-	mates := map[string]int{}
+	inZone := map[string]int{}
 	for _, m := range members {
-		mates[m.Node] = zoneMates(members, m)
+		inZone[m.Node] = otherVotersInZone(members, m)
 	}
 	return slices.SortedFunc(slices.Values(members), func(a, b Member) int {
 		return cmp.Or(
 			trueFirst(a.isOpen(), b.isOpen()),
 			trueFirst(!a.Stopping, !b.Stopping),
-			cmp.Compare(mates[a.Node], mates[b.Node]), // the zone with fewer votes
+			cmp.Compare(inZone[a.Node], inZone[b.Node]), // the zone with fewer votes
 			trueFirst(a.FitFor >= stableAfter, b.FitFor >= stableAfter),
 			trueFirst(!a.Ephemeral, !b.Ephemeral),
 			cmp.Compare(b.FitFor, a.FitFor), // fit for longer

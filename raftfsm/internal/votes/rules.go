@@ -85,14 +85,15 @@ func (c *cluster) isSurplusVoter(m Member) bool {
 	return m.Managed && m.Voter && c.staying > c.wanted
 }
 
-// isSpareInBetterZone reports whether m should get a vote because another zone has most of the votes. In the next
-// step, isSurplusVoter takes a vote from that zone. Votes move only while nothing else is amiss.
+// isSpareInBetterZone reports whether m should get a vote because another zone has most of the votes. In the next step,
+// isSurplusVoter takes a vote from that zone. Votes move only while the cluster has the wanted number of voters, and
+// all of them stay and are confirmed.
 func (c *cluster) isSpareInBetterZone(m Member) bool {
 	if !m.isReadySpare() || m.FitFor < 2*c.stableAfter {
 		return false
 	}
 	soundVoters := Count(c.members, func(voter Member) bool { return voter.Stays() && voter.Confirmed })
-	return c.voters == c.wanted && soundVoters == c.voters && relievesZone(c.members, m)
+	return c.voters == c.wanted && soundVoters == c.voters && improvesSpread(c.members, m)
 }
 
 // isStableSpare reports whether m is a spare that does not stop, and has been fit for long enough.

@@ -35,7 +35,7 @@ func TestAppendInParts(t *testing.T) {
 	}
 }
 
-func TestFollowerCatchesUpOnHollowEntries(t *testing.T) {
+func TestFollowerCatchesUpOnStubEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
@@ -51,7 +51,7 @@ func TestFollowerCatchesUpOnHollowEntries(t *testing.T) {
 			}
 		}
 		var l raft.Log
-		if err := (hollowingLog{leader.logs, leader.st.Index}).GetLog(leader.st.Index()-2*wholeWithin, &l); err != nil || l.Data != nil {
+		if err := (stubbingLog{leader.logs, leader.st.Index}).GetLog(leader.st.Index()-2*wholeWithin, &l); err != nil || l.Data != nil {
 			t.Errorf("Raft gets %d bytes of an old entry: %v", len(l.Data), err)
 		}
 		c.start(behind)

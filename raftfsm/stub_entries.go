@@ -9,36 +9,36 @@ import (
 )
 
 // Raft bounds its buffers by the number of entries. It queues 128 batches for the state machine, which is 2 GB when a
-// node catches up or replays its log, and it reads a batch for each follower. So Raft gets large entries hollow,
-// without their commands, and the state machine and the transport read those when they need them.
+// node catches up or replays its log, and it reads a batch for each follower. So Raft gets a stub in place of a large
+// entry: the entry without its commands. The state machine and the transport read the commands when they need them.
 
 const (
-	// hollowAbove is the size above which an entry can be hollow.
-	hollowAbove = 2 << 10
+	// stubAbove is the size above which a stub can replace an entry.
+	stubAbove = 2 << 10
 	// wholeWithin is how near to the applied index entries stay whole, so that a node which keeps up reads each once.
 	wholeWithin = 2 * workers
 	// appendBytes is the size at which a request to a follower takes no further entry.
 	appendBytes = 1 << 20
 )
 
-// hollowingLog is the log as Raft sees it.
-type hollowingLog struct {
+// stubbingLog is the log as Raft sees it.
+type stubbingLog struct {
 	*storage.LogStore
 	applied func() uint64
 }
 
 // GetLog implements raft.LogStore.
-func (h hollowingLog) GetLog(index uint64, l *raft.Log) error {
+func (h stubbingLog) GetLog(index uint64, l *raft.Log) error {
 	err := h.LogStore.GetLog(index, l)
 	applied := h.applied()
 	isFar := index > applied+wholeWithin || index+wholeWithin < applied
-	if isFar && l.Type == raft.LogCommand && len(l.Data) > hollowAbove {
+	if isFar && l.Type == raft.LogCommand && len(l.Data) > stubAbove {
 		l.Data = nil
 	}
 	return err
 }
 
-// wholeEntry returns an entry with its commands. It leaves l hollow, because Raft still refers to it.
+// wholeEntry returns an entry with its commands. It does not change the stub l, because Raft still refers to it.
 func wholeEntry(logs raft.LogStore, l *raft.Log) (*raft.Log, error) {
 	if l.Type != raft.LogCommand || l.Data != nil {
 		return l, nil

@@ -33,26 +33,26 @@ func (n *Node) askEach(nodes []string, limit time.Duration, ask func(ctx context
 	}
 }
 
-// rollCall says which nodes were alive at one moment.
-type rollCall struct {
+// A livenessCheck says which nodes were alive at one moment.
+type livenessCheck struct {
 	at time.Time
 	// alive is true for a node that has answered, and false for a node whose connection has failed. A node that was
 	// silent until the limit has no entry.
 	alive map[string]bool
 }
 
-// callRoll finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
-func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
-	roll := rollCall{at: time.Now(), alive: map[string]bool{}}
+// checkLiveness finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
+func (n *Node) checkLiveness(nodes []string, limit time.Duration) livenessCheck {
+	liveness := livenessCheck{at: time.Now(), alive: map[string]bool{}}
 	ask := func(ctx context.Context, node string) error { return askIfAlive(ctx, n.controlClient, node) }
 	for node, err := range n.askEach(nodes, limit, ask) {
 		if err == nil {
-			roll.alive[node] = true
-		} else if time.Since(roll.at) < limit {
-			roll.alive[node] = false
+			liveness.alive[node] = true
+		} else if time.Since(liveness.at) < limit {
+			liveness.alive[node] = false
 		}
 	}
-	return roll
+	return liveness
 }
 
 // askIfAlive returns nil if a node answers. It asks twice, because the first failure may only be the end of one
@@ -67,5 +67,5 @@ func askIfAlive(ctx context.Context, client *link.Client, node string) error {
 
 // Answering reports which of some other nodes answer now. It takes a second if one of them is silent.
 func (n *Node) Answering(nodes []string) map[string]bool {
-	return n.callRoll(nodes, n.cfg.Cluster.askTimeout()).alive
+	return n.checkLiveness(nodes, n.cfg.Cluster.askTimeout()).alive
 }

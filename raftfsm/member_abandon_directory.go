@@ -12,9 +12,10 @@ import (
 )
 
 // A single ephemeral replica is a cluster only so that it can hand over to its successor. Its users do not expect to
-// repair a cluster, and its directory outlives a restart of its container. So if that directory would make every
-// later start fail, the node gives way: its next start begins with an empty directory. So does any ephemeral node that
-// its cluster has removed.
+// repair a cluster, and its directory outlives a restart of its container. So if that directory would make every later
+// start fail, the node abandons it: the next start moves the files to quarantine, and begins with an empty directory.
+// So does any ephemeral node that its cluster has removed. Messages call this giving way. An orphan is a single replica
+// that has lost the only other voter.
 
 // ErrSaved is in the error of an orphan that has stopped itself after its last backup.
 var ErrSaved = errors.New("it has given way to the backups")
@@ -22,12 +23,12 @@ var ErrSaved = errors.New("it has given way to the backups")
 // isSingleReplica reports whether the node is meant to be alone, except while it is replaced.
 func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1 }
 
-// giveWayIfUnused has a departed single replica give way if its cluster has never had a job. Such a cluster may have
-// formed only because the node did not discover its predecessor in time. Call it when the node applies no more
-// entries.
-func (n *Node) giveWayIfUnused() {
+// abandonIfUnused abandons the directory of a departed single replica if its cluster has never had a job. Such a
+// cluster may have formed only because the node did not discover its predecessor in time. Call it when the node applies
+// no more entries.
+func (n *Node) abandonIfUnused() {
 	if n.leaving.Load() && n.hasNothingToKeep() {
-		n.giveWay("its cluster has never had a job")
+		n.abandonDirectory("its cluster has never had a job")
 	}
 }
 
@@ -39,7 +40,7 @@ func (n *Node) hasNothingToKeep() bool {
 	return n.left.Load() || len(n.HasVoteByMember()) == 1
 }
 
-// orphanWatch decides when a node without a leader gives way. One goroutine uses it.
+// orphanWatch decides when a node without a leader abandons its directory. One goroutine uses it.
 type orphanWatch struct {
 	checkedAt time.Time
 	unsaved   logonce.Condition
@@ -68,7 +69,7 @@ func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Durati
 	if _, isOrphan := n.lostVoters(); !isOrphan || n.raft.LastIndex() != saved { // its predecessor has come back during the upload
 		return
 	}
-	n.giveWay(why)
+	n.abandonDirectory(why)
 	n.fsm.stop(fmt.Errorf("%s; %w, so start it again, and it restores them", why, ErrSaved))
 }
 
@@ -105,13 +106,14 @@ func (n *Node) lostVoters() (lost []string, isOrphan bool) {
 	return lost, len(lost) > 0 && !n.hasLeader()
 }
 
-// giveWay makes the next start begin with an empty directory. If that fails, the next start comes to the same conclusion.
-func (n *Node) giveWay(why string) {
-	n.seats.gaveWay.Store(true)
+// abandonDirectory makes the next start begin with an empty directory. If that fails, the next start comes to the same
+// conclusion.
+func (n *Node) abandonDirectory(why string) {
+	n.seats.abandoned.Store(true)
 	if n.cfg.InMemory || !n.ownsDirectory() {
 		return
 	}
-	if err := storage.MarkGivenWay(n.cfg.Dir, why); err != nil {
+	if err := storage.MarkAbandoned(n.cfg.Dir, why); err != nil {
 		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err,
 			"advice", "if the next start does not find the other nodes, give it an empty directory")
 	}

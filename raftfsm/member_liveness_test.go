@@ -27,8 +27,9 @@ func (c *breakable) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// A leader takes the vote of a node that misses a roll call, so the end of one connection must not count as a miss.
-func TestRollCallAsksAgainOnANewConnection(t *testing.T) {
+// A leader takes the vote of a node that misses a liveness check, so the end of one connection must not count as a
+// miss.
+func TestLivenessCheckAsksAgainOnANewConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wires pipenet.Network
 		var newest *breakable
