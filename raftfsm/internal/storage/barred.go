@@ -7,8 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Barred lists the nodes that a person has removed, and that must not come back with their state. The leader
-// keeps the list in its own seat, so it needs no feature level. Of the lists in all seats, the newest counts.
+// Barred lists the nodes that must not come back with their old state: a person has removed them, or they have lost
+// their disk. The leader keeps the list in its own seat, so it needs no feature level. Of the lists in all seats, the
+// newest counts.
 type Barred struct {
 	Version uint64
 	names   string // oldest first
