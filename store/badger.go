@@ -127,7 +127,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.VerifyValueChecksum = false
 	b.ChecksumVerificationMode = options.NoVerification
 	b.BypassLockGuard = true // the store locks state/LOCK, for all generations
-	b.Logger = &badgerLog{log: log, pacer: newPacer(o)}
+	b.Logger = &badgerLog{log: log, pacer: newPacer()}
 	return b
 }
 

@@ -91,7 +91,7 @@ func hasAllocPool(db *badger.DB) bool {
 func openResting(t *testing.T, o Options) *badger.DB {
 	t.Helper()
 	var log bytes.Buffer
-	db, _, err := openBadger(o.Dir, o.withDefaults(), slog.New(slog.NewTextHandler(&log, nil)))
+	db, _, err := openBadger(o.Dir, o, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil || bytes.Contains(log.Bytes(), []byte("cannot work around")) {
 		t.Fatal(err, &log)
 	}
@@ -107,7 +107,7 @@ func closeResting(t *testing.T, db *badger.DB) {
 
 // A crash can leave the log of the largest memtable, nearly full. A smaller memtable could not take it.
 func TestLargestMemtableAfterCrash(t *testing.T) {
-	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}.withDefaults()
+	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}
 	db, err := badger.Open(badgerOptions(o.Dir, o, slog.New(slog.DiscardHandler)).WithMemTableSize(memTableSize))
 	if err != nil {
 		t.Fatal(err)

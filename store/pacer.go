@@ -12,15 +12,12 @@ import (
 // pacer slows the workers of one Badger's compactions, so that they hold fewer buffers at once. It is a part of Badger's
 // logger, because the workers call nothing else of ours.
 type pacer struct {
-	yield    func()
-	collect  func()
-	rewrites *atomic.Int32 // see Options.rewrites
-	spared   atomic.Int32  // how many further calls of Debugf do not yield, if it is positive
+	yield   func()
+	collect func()
+	spared  atomic.Int32 // how many further calls of Debugf do not yield, if it is positive
 }
 
-func newPacer(o Options) *pacer {
-	return &pacer{yield: runtime.Gosched, collect: container.CollectIfFull, rewrites: o.rewrites}
-}
+func newPacer() *pacer { return &pacer{yield: runtime.Gosched, collect: container.CollectIfFull} }
 
 func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer }
 
@@ -30,12 +27,9 @@ func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer 
 // The yield also makes a deadlock rarer. If workers fill a dozen tables while the goroutine that starts them waits, it
 // finds no place for the next worker, and the compaction never ends (Badger's pull request 1795).
 //
-// A rewrite runs two Badgers, whose garbage would fill a small container. Only then do the workers also wait for Go's
-// collector, which otherwise is the program's own business.
+// In a small container, the callers also wait for Go's collector if their garbage is about to fill it.
 func (p *pacer) Debugf(string, ...any) {
-	if p.rewrites.Load() > 0 {
-		p.collect()
-	}
+	p.collect()
 	if p.spared.Load() <= 0 || p.spared.Add(-1) < 0 {
 		p.yield()
 	}

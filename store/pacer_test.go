@@ -14,7 +14,7 @@ func TestPacerYields(t *testing.T) {
 	var hasRun atomic.Bool
 	go hasRun.Store(true)
 	for range 10 { // fewer than the tables that make a deadlock
-		newPacer(Options{}.withDefaults()).Debugf("filled a table")
+		newPacer().Debugf("filled a table")
 	}
 	if !hasRun.Load() {
 		t.Error("a goroutine that is ready has not run")
@@ -40,7 +40,6 @@ func TestCompactionYieldsAfterEachTable(t *testing.T) {
 	yields := countYields(db)
 	var looks atomic.Int64 // at the heap
 	pacerOf(db).collect = func() { looks.Add(1) }
-	o.rewrites.Add(1)
 	for n := range 4 {
 		pacerOf(db).spareCommit()
 		if err := putKiBs(db, n*1_000, 1_000); err != nil {
@@ -91,29 +90,5 @@ func TestFlushesDoNotYield(t *testing.T) {
 		if n := yields.Load(); n >= 3*flushes {
 			t.Errorf("%s: %d yields in %d flushes", name, n, flushes)
 		}
-	}
-}
-
-func TestOnlyARewriteCallsTheCollector(t *testing.T) {
-	t.Parallel()
-	s := open(t, Options{Dir: fastDir(t), NoCompaction: true, NoSync: true})
-	// collectors returns how many of the store's Badgers call the collector after a table.
-	collectors := func() (n int) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, g := range s.generations {
-			p := &pacer{yield: func() {}, collect: func() { n++ }, rewrites: pacerOf(g.db).rewrites}
-			p.Debugf("filled a table")
-		}
-		return n
-	}
-	jobs(t, s, 0, 10)
-	before, during := collectors(), 0
-	err := s.Rewrite(t.Context(), func(switchOver func() error) error {
-		during = collectors()
-		return switchOver()
-	})
-	if after := collectors(); err != nil || before != 0 || during != 2 || after != 0 {
-		t.Errorf("%d Badgers collect before a rewrite, %d during it, and %d after it: %v", before, during, after, err)
 	}
 }

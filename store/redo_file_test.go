@@ -318,7 +318,7 @@ func TestRedoOfNewerFormat(t *testing.T) {
 	closeStore(t, s)
 	there := fastDir(t)
 	killed.write(t, there)
-	g, err := openGeneration(gen, statedir.In(there).GenerationDir(gen), Options{Dir: there, NoCompaction: true}.withDefaults(), slog.New(slog.DiscardHandler))
+	g, err := openGeneration(gen, statedir.In(there).GenerationDir(gen), Options{Dir: there, NoCompaction: true}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,8 +42,6 @@ func (s *Store) Rewrite(ctx context.Context, withoutTx func(func() error) error)
 	if !old.onDisk() {
 		return nil
 	}
-	s.opts.rewrites.Add(1)
-	defer s.opts.rewrites.Add(-1)
 	w := &rewrite{ctx: ctx, s: s, from: old}
 	defer w.release()
 	defer damage.Recover(&err)

@@ -90,8 +90,6 @@ type Options struct {
 	untested string
 	// lean trades speed and disk space for memory, in a small container or a test.
 	lean bool
-	// rewrites counts the calls of Rewrite that are under way. All Badgers of a store share it.
-	rewrites *atomic.Int32
 	// mostTables replaces the result of the function of that name in tests.
 	mostTables int64
 	// hasLargeFloor is set on a large volume, where a compaction may be large, too; see GuardOptions.Floor.
@@ -168,7 +166,6 @@ func Open(o Options) (*Store, error) {
 
 // withDefaults fills in the options that are not set.
 func (o Options) withDefaults() Options {
-	o.rewrites = new(atomic.Int32)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
