@@ -262,7 +262,7 @@ linters:
             - pkg: github.com/chronos-go/chronos/internal/agent
               desc: internal/agent starts the leader's work, and nothing imports back
             - pkg: github.com/chronos-go/chronos/dispatch
-              desc: only the root and internal/agent know the dispatcher
+              desc: these packages run no attempts
 
     errcheck:
       exclude-functions:

@@ -14,7 +14,7 @@ import (
 type pacer struct {
 	yield   func()
 	collect func()
-	spared  atomic.Int32 // how many further calls of Debugf do not yield, if it is positive
+	spared  atomic.Int32 // how many further calls of Debugf do nothing, if it is positive
 }
 
 func newPacer() *pacer { return &pacer{yield: runtime.Gosched, collect: container.CollectIfFull} }
@@ -29,8 +29,8 @@ func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer 
 //
 // In a small container, the callers also wait for Go's collector if their garbage is about to fill it.
 func (p *pacer) Debugf(string, ...any) {
-	p.collect()
 	if p.spared.Load() <= 0 || p.spared.Add(-1) < 0 {
+		p.collect()
 		p.yield()
 	}
 }
@@ -40,4 +40,9 @@ const callsOfACommit = 4
 
 // spareCommit keeps the next commit from yielding, which would take long in a busy program. It spares only as many calls
 // as the commit makes, or a compaction would not yield while the commit waits for the disk.
-func (p *pacer) spareCommit() { p.spared.Store(callsOfACommit) }
+//
+// A collection that is due comes first, because Badger makes these calls under locks that reads need.
+func (p *pacer) spareCommit() {
+	p.collect()
+	p.spared.Store(callsOfACommit)
+}

@@ -92,3 +92,16 @@ func TestFlushesDoNotYield(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitCollectsBeforeItTakesLocks(t *testing.T) {
+	collections := 0
+	p := &pacer{collect: func() { collections++ }}
+	p.spareCommit()
+	before := collections
+	for range callsOfACommit {
+		p.Debugf("a step of the commit")
+	}
+	if before != 1 || collections != before {
+		t.Errorf("%d collections before the commit, and %d within it", before, collections-before)
+	}
+}

@@ -23,5 +23,5 @@ func CollectIfFull() {
 
 // fills reports whether Go holds over three quarters of the memory, and enough of that is garbage to be worth a collection.
 func (u usage) fills(memory int64) bool {
-	return u.held > memory/4*3 && u.held-u.overhead > u.live+u.live/4
+	return u.held > memory/4*3 && u.held-u.overhead > u.live+max(u.live/4, leastGarbage)
 }

@@ -17,6 +17,15 @@ func TestFills(t *testing.T) {
 	}
 }
 
+// A collection scans all stacks, so it must not follow each table if they fill the container.
+func TestFillsWithStacks(t *testing.T) {
+	for garbage, want := range map[int64]bool{leastGarbage: false, leastGarbage + 1: true} {
+		if got := (usage{held: 195<<20 + garbage, live: 10 << 20, overhead: 185 << 20}).fills(256 << 20); got != want {
+			t.Errorf("with %d bytes of garbage: %v", garbage, got)
+		}
+	}
+}
+
 func TestCollectIfFull(t *testing.T) {
 	before := memory
 	t.Cleanup(func() { memory = before })
