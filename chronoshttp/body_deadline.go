@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// shortWait is the wait from which a body always gets new read deadlines. They may be stricter than the one they replace.
+	// shortWait is the wait from which a body always gets new deadlines. They may be stricter than the one they replace.
 	shortWait = time.Second
 	// piecePatience is the least time for a piece of such a body. A middleware may have set a deadline, so the sender must
 	// not get unlimited time even if the server has no ReadTimeout.
@@ -24,12 +24,29 @@ func (c *call) serverTimeouts() (read, write time.Duration) {
 }
 
 // suspendWriteTimeout keeps a wait from using up the server's WriteTimeout, or the request would take effect and lose its
-// answer. On a server without one, it does nothing, because resume would add a deadline.
+// answer. On a server without one, it does nothing, because resume would add a deadline. It also does nothing for a short
+// wait, because resume would replace a longer deadline of a middleware.
 func (c *call) suspendWriteTimeout() (resume func()) {
-	if _, timeout := c.serverTimeouts(); timeout <= 0 {
+	_, timeout := c.serverTimeouts()
+	if timeout <= 0 {
 		return func() {}
 	}
-	return c.suspendWriteDeadline()
+	suspended := make(chan func(), 1)
+	long := time.AfterFunc(longWait(timeout), func() { suspended <- c.suspendWriteDeadline() })
+	return func() {
+		if !long.Stop() {
+			resume := <-suspended
+			resume()
+		}
+	}
+}
+
+// longWait returns the wait from which on a request would miss that part of a server's timeout.
+func longWait(timeout time.Duration) time.Duration {
+	if timeout <= 0 {
+		return shortWait
+	}
+	return min(shortWait, timeout/10)
 }
 
 // canSetReadDeadline reports whether an http.ResponseController could do that. To try it would change the deadline.
@@ -49,7 +66,7 @@ func canSetReadDeadline(w http.ResponseWriter) bool {
 // needsNewDeadlines reports whether a wait may have taken a part of the read deadline that the upload would miss.
 func (c *call) needsNewDeadlines(wait time.Duration) bool {
 	timeout, _ := c.serverTimeouts()
-	return wait >= shortWait || (timeout > 0 && wait >= timeout/10)
+	return wait >= longWait(timeout)
 }
 
 // withNewDeadlines replaces the deadline of a body that has waited. A middleware may have allowed more than the server's

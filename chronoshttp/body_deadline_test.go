@@ -264,8 +264,10 @@ func TestWriteDeadlineReturnsAfterTheWait(t *testing.T) {
 	}{
 		{"no timeout", 0, time.Second, time.Hour, nil},
 		{"no wait", time.Second, 0, time.Hour, nil},
+		{"a wait that leaves a middleware's deadline", 10 * time.Second, time.Second - 1, time.Hour, nil},
+		{"a tenth of the timeout", time.Second, 101 * time.Millisecond, time.Hour, []time.Duration{0, writeTimeout}},
 		{"a short timeout", time.Second, time.Second, time.Hour, []time.Duration{0, writeTimeout}},
-		{"a long timeout", time.Hour, time.Second, time.Hour, []time.Duration{0, time.Hour}},
+		{"a long timeout", time.Hour, time.Second + 1, time.Hour, []time.Duration{0, time.Hour}},
 		{"the context ends", time.Second, time.Minute, time.Second, []time.Duration{0, writeTimeout}},
 	} {
 		for _, how := range []way{http1, http2} {
