@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/base/pipenet"
 	"github.com/chronos-go/chronos/internal/lockstep"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/testhook"
 )
 

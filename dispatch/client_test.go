@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // hop is what one server of a chain of redirects saw.

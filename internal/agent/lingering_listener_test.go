@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // The port of a closed node stays open while a stuck handler runs, because other nodes take a refused

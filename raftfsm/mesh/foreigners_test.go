@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // A recovery has left b behind. Both sides notice, but not at the first meeting, and not for ever.

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // echo serves a connection by sending back what comes, after the caller's name.

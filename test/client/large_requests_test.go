@@ -16,7 +16,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronosclient"
 	"github.com/chronos-go/chronos/chronoshttp"
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // Cluster is a cluster of schedulers on one fake clock. It counts the starts of handlers

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
