@@ -94,7 +94,7 @@ func TestNewWorkIsRefusedUntilThereIsRoom(t *testing.T) {
 // On a full disk no history can be shed, so a call gets the node's answer at once.
 func TestNewWorkWaitsForADecisionUnlessTheDiskIsFull(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
-		f.last.Store(&Reading{undecided: true})
+		f.last.Store(&Reading{admissionPending: true})
 		propose := func() error {
 			ctx, stop := context.WithTimeout(t.Context(), time.Second)
 			defer stop()

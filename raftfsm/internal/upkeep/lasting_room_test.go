@@ -29,7 +29,7 @@ func TestLastingRoomIsTheLargestOfAnHour(t *testing.T) {
 	} {
 		for range c.times {
 			now = now.Add(c.every)
-			room = followRoom(room, c.measured, now)
+			room = nextLastingRoom(room, c.measured, now)
 		}
 		if room.Bytes != c.want {
 			t.Errorf("row %d: %d, want %d", i, room.Bytes, c.want)
@@ -37,7 +37,7 @@ func TestLastingRoomIsTheLargestOfAnHour(t *testing.T) {
 	}
 }
 
-func TestRoomBeforeAStart(t *testing.T) {
+func TestInitialLastingRoom(t *testing.T) {
 	for name, c := range map[string]struct{ noted, state, want int64 }{
 		"the same volume":            {800, 10, 800},
 		"no notes":                   {0, 10, 50},
@@ -45,7 +45,7 @@ func TestRoomBeforeAStart(t *testing.T) {
 		"moved from a larger volume": {5000, 10, 50},
 		"a volume in a full pool":    {5000, 300, 1500},
 	} {
-		if got := roomBeforeStart(c.noted, &Reading{Total: 1000, Capacity: 900, state: space.State{Bytes: c.state}}); got != c.want {
+		if got := initialLastingRoom(c.noted, &Reading{Total: 1000, Capacity: 900, state: space.State{Bytes: c.state}}); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}

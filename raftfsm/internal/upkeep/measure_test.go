@@ -23,7 +23,7 @@ func TestShortDipsOfTheRoomDoNotCount(t *testing.T) {
 			{time.Second, 100, 200},
 		} {
 			time.Sleep(c.after)
-			if got := k.steadyRoom(c.measured); got != c.want {
+			if got := k.debounceRoom(c.measured); got != c.want {
 				t.Errorf("measurement %d: %d, want %d", i, got, c.want)
 			}
 		}

@@ -20,7 +20,7 @@ func (f *fixture) fillWithLog(t *testing.T) {
 	f.files.Leave(1100 << 10)
 }
 
-func TestTightDiskIsRelievedAtOnce(t *testing.T) {
+func TestTightDiskIsReclaimedAtOnce(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.fillWithLog(t)
 		f.start(t)
@@ -34,7 +34,7 @@ func TestTightDiskIsRelievedAtOnce(t *testing.T) {
 	})
 }
 
-func TestWritesDoNotWaitForAReliefThatKeepsFailing(t *testing.T) {
+func TestWritesDoNotWaitForAReclaimThatKeepsFailing(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		broken := errors.New("broken")
 		f.snapshotErr.Store(&broken)
@@ -105,9 +105,9 @@ func TestOnlyADirectoryThatMayBeCopiedRenewsItsSnapshot(t *testing.T) {
 	}
 }
 
-func TestRoundsAreApartOnlyWhileTheLogGrows(t *testing.T) {
+func TestShrinksAreThrottledOnlyWhileTheLogGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var rounds shrinkRounds
+		var throttle shrinkThrottle
 		var appended int64
 		for i, c := range []struct {
 			after  time.Duration
@@ -122,8 +122,8 @@ func TestRoundsAreApartOnlyWhileTheLogGrows(t *testing.T) {
 		} {
 			time.Sleep(c.after)
 			appended += c.growth
-			if got := rounds.mayBegin(appended); got != c.want {
-				t.Errorf("question %d: %v", i, got)
+			if got := throttle.mayBegin(appended); got != c.want {
+				t.Errorf("call %d: %v", i, got)
 			}
 		}
 	})

@@ -12,7 +12,7 @@ func TestStartFlushesALongReplay(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.start(t)
 		for _, wantFlushed := range []bool{false, true} {
-			payload := make([]byte, littleToReplay*2/3)
+			payload := make([]byte, replayBytesMax*2/3)
 			_, _ = rand.Read(payload)
 			f.commit(t, func(tx *store.Tx) error { return tx.PutPayload("job", rand.Text(), payload) })
 			f.CatchUp(t.Context(), t.Context())

@@ -11,12 +11,12 @@ import (
 
 // The files say which duties are due, but a process may not live until a timer asks them. So each start asks once.
 
-// verifiedLasts is for how long a large state, which each start verifies in the background, holds up no start.
-const verifiedLasts = time.Hour
+// verificationValidFor is for how long a large state, which each start verifies in the background, holds up no start.
+const verificationValidFor = time.Hour
 
-// littleToReplay is how many bytes of changes a start leaves to the store's next flush. If processes keep
+// replayBytesMax is how many bytes of changes a start leaves to the store's next flush. If processes keep
 // dying before that, each applies the log of all the earlier ones again.
-const littleToReplay = 128 << 10
+const replayBytesMax = 128 << 10
 
 // CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
 // processes of a single node have all ended too soon for that, it waits; see Notebook.Await. It returns a channel that is
@@ -27,14 +27,14 @@ func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
 		close(done)
 		return done
 	}
-	var rest time.Duration
+	var validFor time.Duration
 	if !k.isVerified() {
-		rest = verifiedLasts
+		validFor = verificationValidFor
 	}
-	mustWait := k.notes.Begin(duties.Files, rest)
+	mustWait := k.notes.Begin(duties.Files, validFor)
 	k.tasks.Go(func() {
 		defer close(done)
-		if err := k.doDueDuties(ctx); err != nil { // the regular checks try again, and report it
+		if err := k.runDueDuties(ctx); err != nil { // the regular checks try again, and report it
 			k.cfg.Log.Debug("chronos: freeing disk space", "error", err)
 		}
 		if ctx.Err() == nil {
@@ -62,7 +62,7 @@ func (k *Keeper) awaitVerified(ctx context.Context) bool {
 	return true
 }
 
-func (k *Keeper) doDueDuties(ctx context.Context) (err error) {
+func (k *Keeper) runDueDuties(ctx context.Context) (err error) {
 	select {
 	case <-k.purgeChecked: // a purge makes most of the rest needless
 	case <-ctx.Done():
@@ -71,7 +71,7 @@ func (k *Keeper) doDueDuties(ctx context.Context) (err error) {
 	if k.isDiskFull() {
 		return nil
 	}
-	if k.dir.State.PendingBytes() > littleToReplay {
+	if k.dir.State.PendingBytes() > replayBytesMax {
 		err = k.dir.State.Flush()
 	}
 	k.measureNow()
@@ -87,9 +87,9 @@ func (k *Keeper) doDueDuties(ctx context.Context) (err error) {
 func (k *Keeper) rewriteIfDue(ctx context.Context) error {
 	switch files := k.dir.Measure(); {
 	case files.Next() != space.Rest:
-		return k.relieveTightDisk(ctx)
+		return k.reclaimOnTightDisk(ctx)
 	case files.IsBloated() && k.cfg.MayBeCopied:
-		return k.shrinkInRounds(ctx)
+		return k.shrinkGradually(ctx)
 	case files.IsBloated():
 		return k.rewriter.Shrink(ctx)
 	case k.hasOldSnapshot():

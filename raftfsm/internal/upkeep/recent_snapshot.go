@@ -30,24 +30,24 @@ func (k *Keeper) hasOldSnapshot() bool {
 	return isOld && !k.last.Load().IsTight && k.dir.Guard.Spare() > 2*live && storage.HasJobs(k.dir.State)
 }
 
-// shrinkRounds keeps the calls of shrinkInRounds ten minutes apart while the log grows, and would soon be as large again.
-type shrinkRounds struct {
+// shrinkThrottle keeps the calls of shrinkGradually ten minutes apart while the log grows, and would soon be as large again.
+type shrinkThrottle struct {
 	last     time.Time
 	appended int64 // at the last question
 }
 
-func (r *shrinkRounds) mayBegin(appended int64) bool {
-	grows := appended-r.appended > measureAfterBytes
-	r.appended = appended
-	if grows && time.Since(r.last) < 10*time.Minute {
+func (t *shrinkThrottle) mayBegin(appended int64) bool {
+	grows := appended-t.appended > measureAfterBytes
+	t.appended = appended
+	if grows && time.Since(t.last) < 10*time.Minute {
 		return false
 	}
-	r.last = time.Now()
+	t.last = time.Now()
 	return true
 }
 
-// shrinkInRounds is Rewriter.Shrink for a directory that may be copied. The second call frees what the first has kept.
-func (k *Keeper) shrinkInRounds(ctx context.Context) error {
+// shrinkGradually is Rewriter.Shrink for a directory that may be copied. The second call frees what the first has kept.
+func (k *Keeper) shrinkGradually(ctx context.Context) error {
 	if err := k.rewriter.Renew(ctx); err != nil {
 		return err
 	}
