@@ -9,9 +9,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// FitResults adapts the results among cmds to the room of the state. Failures lose their details, because a backlog
-// that could not fail would never get to succeed. The output of a success is never cut. Results that do not fit
-// are returned as later, and all other commands as now.
+// FitResults adapts the results among cmds to the room of the state. It truncates failures, because a backlog can drain
+// only if its failed attempts are recorded and retried. It never truncates the output of a success. Results that do not
+// fit are returned as later, and all other commands as now.
 func (k *Keeper) FitResults(cmds []*command.Command) (now, later []*command.Command) {
 	r := k.last.Load()
 	if !r.cutsFailures() && !r.holdsResults() {
@@ -53,7 +53,7 @@ func withoutDetails(c *command.Command) *command.Command {
 	return c
 }
 
-// HoldsResults reports whether FitResults may keep results back.
+// HoldsResults reports whether FitResults may return results as later.
 func (k *Keeper) HoldsResults() bool { return k.last.Load().holdsResults() }
 
 func (r Reading) holdsResults() bool {
@@ -67,8 +67,8 @@ func (r Reading) cutsFailures() bool {
 // mustResultWait reports whether a result would make its execution grow by more than the disk allows.
 func mustResultWait(state *store.Reader, f *command.Finish, isFull bool) (bool, error) {
 	const (
-		smallOutput  = 512     // each execution has room for it
-		largePayload = 8 << 10 // beside it, a failure hardly counts
+		smallOutput  = 512     // the limit leaves this much space for each execution
+		largePayload = 8 << 10 // compared with such a payload, a failure adds little
 	)
 	x, err := state.Execution(f.Job, f.Execution)
 	keepsSchedule := x.GetOrigin() == store.Origin_ORIGIN_SCHEDULE && !isFull

@@ -8,12 +8,12 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// People back up a single node by copying its directory while it runs. Snapshots are the only files that such a copy
-// cannot tear, so the node keeps a recent one. Some tools list all names before they copy, so it replaces one snapshot
-// at a time.
+// People back up a single node by copying its directory while it runs. Only the immutable snapshots are consistent in
+// such a copy, so the node keeps a recent one. Some tools list all names before they copy, so the node replaces only
+// one snapshot at a time.
 
-// A snapshot of up to smallState bytes is old after snapshotAge. A larger one lasts longer in proportion, which bounds
-// what they all write.
+// A snapshot of up to smallState bytes is old after snapshotAge. For a larger one, that age grows in proportion, which
+// bounds the bytes written per hour.
 const (
 	snapshotAge = 55 * time.Minute
 	smallState  = 16 << 20
@@ -30,10 +30,11 @@ func (k *Keeper) hasOldSnapshot() bool {
 	return isOld && !k.last.Load().IsTight && k.dir.Guard.Spare() > 2*live && storage.HasJobs(k.dir.State)
 }
 
-// shrinkThrottle keeps the calls of shrinkGradually ten minutes apart while the log grows, and would soon be as large again.
+// shrinkThrottle keeps the calls of shrinkGradually ten minutes apart while the log grows, because it would soon be
+// bloated again.
 type shrinkThrottle struct {
 	last     time.Time
-	appended int64 // at the last question
+	appended int64 // the log's growth at the last call of mayBegin
 }
 
 func (t *shrinkThrottle) mayBegin(appended int64) bool {
@@ -46,7 +47,8 @@ func (t *shrinkThrottle) mayBegin(appended int64) bool {
 	return true
 }
 
-// shrinkGradually is Rewriter.Shrink for a directory that may be copied. The second call frees what the first has kept.
+// shrinkGradually is Rewriter.Shrink for a directory that may be copied. It replaces one snapshot, so it takes two calls
+// to free all space.
 func (k *Keeper) shrinkGradually(ctx context.Context) error {
 	if err := k.rewriter.Renew(ctx); err != nil {
 		return err

@@ -19,14 +19,14 @@ type reserveShare uint8
 
 const (
 	noReserve    reserveShare = iota // it waits for free space
-	halfReserve                      // it reports how an attempt ended that had begun before
+	halfReserve                      // it reports the end of an attempt, or is the barrier of a call
 	wholeReserve                     // it is of a job with RunOnFullDisk, or of a node that starts or stops
 )
 
 // reserveEntry is how many bytes of the reserve one more log entry needs.
 const reserveEntry = 2 << 20
 
-// reserveForRestarts is what results leave of a small reserve, so that the node can stop and start.
+// reserveForRestarts is the part of a small reserve that results must not use, so that the node can stop and start.
 const reserveForRestarts = 128 << 10
 
 // MayUseReserve reports whether encoded commands may be committed although the disk is full. They
@@ -38,7 +38,8 @@ func (k *Keeper) MayUseReserve(body []byte) bool {
 	}
 	free, _ := k.dir.Guard.Space()
 	left, size := k.dir.Log.ReservedBytes(free)
-	// A follower leaves the decision to its leader, whose entries come here in any case. So its attempts can end.
+	// A follower must append its leader's entries in any case, so it leaves the decision to the leader. That lets
+	// its attempts end.
 	follows := k.node.Follows()
 	if left < reserveEntry && !follows { // not enough for one more log entry
 		return false
@@ -57,7 +58,7 @@ func (k *Keeper) MayUseReserve(body []byte) bool {
 	case slices.Contains(shares, noReserve):
 		return false // the commands are committed together, so one that must wait makes all wait
 	case slices.Contains(shares, wholeReserve):
-		return true // such a command must get through, and takes the others along
+		return true // such a command must be committed, and the others share its entry
 	case slices.Contains(shares, halfReserve) && size < k.dir.Guard.Reserve(): // no job has RunOnFullDisk
 		return follows || left >= reserveEntry+reserveForRestarts
 	case slices.Contains(shares, halfReserve):
@@ -113,7 +114,7 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		if len(c.Id) == 0 { // of the node itself, which needs one to start
 			return wholeReserve, nil
 		}
-		return halfReserve, nil // of a call, and calls may come without end
+		return halfReserve, nil // of a call; the number of calls has no bound
 	default:
 		return noReserve, nil
 	}

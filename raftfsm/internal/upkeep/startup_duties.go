@@ -9,17 +9,19 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
-// The files say which duties are due, but a process may not live until a timer asks them. So each start asks once.
+// Timers start the periodic duties, such as rewrites and snapshots, but a process may exit before any timer fires. So
+// each start checks the files once, and runs the duties that are due.
 
-// verificationValidFor is for how long a large state, which each start verifies in the background, holds up no start.
+// verificationValidFor is how long after the duties were completed no start waits for the verification of a large
+// state. Each start still verifies it in the background.
 const verificationValidFor = time.Hour
 
-// replayBytesMax is how many bytes of changes a start leaves to the store's next flush. If processes keep
-// dying before that, each applies the log of all the earlier ones again.
+// replayBytesMax is how many bytes of replayed changes a start leaves unflushed. Without this limit, each process in a
+// crash loop would replay the log entries of all earlier ones.
 const replayBytesMax = 128 << 10
 
-// CatchUp does the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
-// processes of a single node have all ended too soon for that, it waits; see Notebook.Await. It returns a channel that is
+// CatchUp runs the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
+// processes of a single node have all exited before completing them, it blocks; see Notebook.Await. It returns a channel that is
 // closed when the duties have ended.
 func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
 	done := make(chan struct{})
@@ -41,7 +43,7 @@ func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
 			k.notes.Done(duties.Files)
 		}
 	})
-	if mustWait && !k.cfg.InCluster { // a member may lead already, and would hold up all others
+	if mustWait && !k.cfg.InCluster { // a member may be the leader already, and would block the cluster
 		k.notes.Await(starting, duties.Files, done, k.cfg.Log)
 	}
 	return done
@@ -64,7 +66,7 @@ func (k *Keeper) awaitVerified(ctx context.Context) bool {
 
 func (k *Keeper) runDueDuties(ctx context.Context) (err error) {
 	select {
-	case <-k.purgeChecked: // a purge makes most of the rest needless
+	case <-k.purgeChecked: // a purge rewrites all files, so little remains to do after it
 	case <-ctx.Done():
 		return nil
 	}
@@ -83,7 +85,7 @@ func (k *Keeper) runDueDuties(ctx context.Context) (err error) {
 	return errors.Join(err, k.node.SnapshotIfDue())
 }
 
-// rewriteIfDue is one check of reclaimSpace that waits for no second.
+// rewriteIfDue does what reclaimSpace would do, but needs no second check to confirm that the files are bloated.
 func (k *Keeper) rewriteIfDue(ctx context.Context) error {
 	switch files := k.dir.Measure(); {
 	case files.Next() != space.Rest:
