@@ -52,17 +52,23 @@ func (k *Keeper) MayUseReserve(body []byte) bool {
 		batch.Commands = slices.DeleteFunc(batch.Commands, func(c *command.Command) bool { return c.GetCheckpoint() != nil || c.GetKeepPayload() != nil })
 	}
 	shares, err := k.reserveShares(batch.Commands)
+	return err == nil && reserveSpace{left: left, size: size, largest: k.dir.Guard.Reserve()}.allows(shares, follows)
+}
+
+// reserveSpace has the sizes of the log's reserve, in bytes.
+type reserveSpace struct{ left, size, largest int64 }
+
+// allows reports whether commands with these shares may be committed together.
+func (r reserveSpace) allows(shares []reserveShare, follows bool) bool {
 	switch {
-	case err != nil:
-		return false
 	case slices.Contains(shares, noReserve):
 		return false // the commands are committed together, so one that must wait makes all wait
 	case slices.Contains(shares, wholeReserve):
 		return true // such a command must be committed, and the others share its entry
-	case slices.Contains(shares, halfReserve) && size < k.dir.Guard.Reserve(): // no job has RunOnFullDisk
-		return follows || left >= reserveEntry+reserveForRestarts
+	case slices.Contains(shares, halfReserve) && r.size < r.largest: // no job has RunOnFullDisk
+		return follows || r.left >= reserveEntry+reserveForRestarts
 	case slices.Contains(shares, halfReserve):
-		return follows || left >= (size+reserveEntry)/2 // the second half is kept for jobs with RunOnFullDisk
+		return follows || r.left >= (r.size+reserveEntry)/2 // the second half is kept for jobs with RunOnFullDisk
 	}
 	return true
 }
