@@ -40,6 +40,7 @@ func TestFitResults(t *testing.T) {
 			{&command.Finish{Execution: "large", Status: succeeded, Output: make([]byte, 10_000)}, "whole whole whole whole"},
 			{&command.Finish{Execution: "scheduled", Status: succeeded, Output: make([]byte, 513)}, "whole whole whole later"},
 			{&command.Finish{Execution: "item", Status: failed, Error: long, Stack: "stack"}, "whole cut cut later"},
+			{&command.Finish{Execution: "item", Status: store.Status_STATUS_TIMED_OUT, Error: long}, "whole cut cut later"},
 			{&command.Finish{Execution: "large", Status: failed, Error: long, Output: []byte("x")}, "whole cut cut cut"},
 			{&command.Finish{Execution: "canceled", Status: failed, Error: "short"}, "whole whole whole whole"},
 		} {
@@ -85,4 +86,27 @@ func fateOf(result *command.Finish, now []*command.Command) string {
 		return "cut"
 	}
 	return now[0].String()
+}
+
+func TestFitResultsLeavesOtherCommandsAlone(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.last.Store(&Reading{IsFull: true})
+		other := checkpoint("job")
+		if now, later := f.FitResults([]*command.Command{other}); len(now) != 1 || now[0] != other || len(later) != 0 {
+			t.Errorf("%v now and %v later", now, later)
+		}
+	})
+}
+
+func TestShortErrorIsMarkedOnlyIfDetailsAreLost(t *testing.T) {
+	for name, c := range map[string]struct{ result, want *command.Finish }{
+		"no details": {&command.Finish{Error: "e"}, &command.Finish{Error: "e"}},
+		"a stack":    {&command.Finish{Error: "e", Stack: "s"}, &command.Finish{Error: "e" + shortErrorMark}},
+		"a log":      {&command.Finish{Error: "e", Log: []byte("l")}, &command.Finish{Error: "e" + shortErrorMark}},
+		"no error":   {&command.Finish{Log: []byte("l"), Output: []byte("o")}, &command.Finish{Output: []byte("o")}},
+	} {
+		if got := withoutDetails(finish(c.result)).GetFinish(); !proto.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
 }

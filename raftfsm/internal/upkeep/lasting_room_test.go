@@ -50,3 +50,30 @@ func TestInitialLastingRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestLastingRoomSurvivesARestart(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		k := f.Keeper
+		for i, c := range []struct {
+			restarts          bool
+			total             uint64
+			state, room, want int64
+		}{
+			{total: 9000, state: 1000, room: 2000, want: 5000}, // without notes, the state has fitted
+			{total: 9000, room: 6400, want: 6400},
+			{total: 9000, room: 6450, want: 6450}, // too little to be stored
+			{total: 9000, room: 0, want: 0},       // the disk is full
+			{restarts: true, total: 9000, room: 100, want: 6400},
+			{total: 1000, room: 100, want: 6400}, // only a start looks at the size of the volume
+			{restarts: true, total: 1000, room: 100, want: 100},
+		} {
+			if c.restarts {
+				k = New(f.dir, f.rewriter, f.node, f.cfg)
+			}
+			r := &Reading{OwnRoom: c.room, Total: c.total, Capacity: int64(c.total), state: space.State{Bytes: c.state}}
+			if got := k.lastingRoom(r); got != c.want {
+				t.Errorf("row %d: %d, want %d", i, got, c.want)
+			}
+		}
+	})
+}

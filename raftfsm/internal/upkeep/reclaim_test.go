@@ -1,13 +1,16 @@
 package upkeep
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
 
 // fillWithLog lets the log take nearly all of the volume, with entries that leave the state as it is.
@@ -36,8 +39,7 @@ func TestTightDiskIsReclaimedAtOnce(t *testing.T) {
 
 func TestWritesDoNotWaitForAReclaimThatKeepsFailing(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
-		broken := errors.New("broken")
-		f.snapshotErr.Store(&broken)
+		f.snapshotErr.Store(&errBroken)
 		f.fillWithLog(t)
 		f.start(t)
 		time.Sleep(reclaimRetryMin / 2)
@@ -124,6 +126,108 @@ func TestShrinksAreThrottledOnlyWhileTheLogGrows(t *testing.T) {
 			appended += c.growth
 			if got := throttle.mayBegin(appended); got != c.want {
 				t.Errorf("call %d: %v", i, got)
+			}
+		}
+	})
+}
+
+func TestPauseAfterAFailedReclaimDoubles(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		log := f.keepLog()
+		f.node.IsOpen = no // so it does not also shorten the log during the pauses
+		f.snapshotErr.Store(&errBroken)
+		f.fillWithLog(t)
+		ctx, stop := context.WithTimeout(t.Context(), 20*time.Second)
+		defer stop()
+		f.StartFreeing(ctx)
+		f.Wait()
+		if tries := f.snapshots.Load(); tries != 5 || strings.Count(log.String(), "cannot free disk space") != 1 { // after 0, 1, 3, 7 and 15 s
+			t.Errorf("after %d tries:\n%s", tries, log)
+		}
+	})
+}
+
+// Without a leader, the new log must keep all entries that a leader may send again.
+func TestStepThatFreesNothingIsNotRepeated(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.leaderless.Store(true)
+		f.fillWithLog(t)
+		must(t, f.rewriter.ShortenLog(t.Context())) // this frees the unused pages of the file
+		f.files.Leave(1100 << 10)
+		f.snapshots.Store(0)
+		ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer stop()
+		if err := f.reclaimOnTightDisk(ctx); !errors.Is(err, errNothingFreed) || f.snapshots.Load() != 1 {
+			t.Errorf("after %d snapshots: %v", f.snapshots.Load(), err)
+		}
+	})
+}
+
+// It may have more of the log to apply.
+func TestStartingNodeDoesNotDropItsLog(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		must(t, f.files.Grow(2_000_000))
+		f.fillWithLog(t)
+		f.files.Leave(mib / 2)
+		if step := f.dir.Measure().Next(); step != space.DropLog {
+			t.Fatalf("the next step is %d", step)
+		}
+		f.node.IsOpen = no
+		began := time.Now()
+		if err := f.reclaimOnTightDisk(t.Context()); err != nil || f.snapshots.Load() > 0 || time.Since(began) != reclaimRetryMin {
+			t.Errorf("after %v and %d snapshots: %v", time.Since(began), f.snapshots.Load(), err)
+		}
+		f.node.IsOpen = yes
+		if err := f.reclaimOnTightDisk(t.Context()); f.snapshots.Load() == 0 {
+			t.Errorf("an open node takes no step: %v", err)
+		}
+	})
+}
+
+// An emptied snapshot counts like bloated files. A node that may be copied takes one snapshot at a time.
+func TestRunningNodeShrinksBloatedFiles(t *testing.T) {
+	for name, c := range map[string]struct {
+		mayBeCopied bool
+		snapshots   []int64 // after each check
+	}{"member": {false, []int64{0, 2, 2}}, "single node": {true, []int64{1, 1, 1}}} {
+		t.Run(name, func(t *testing.T) {
+			withKeeper(t, func(t *testing.T, f *fixture) {
+				f.cfg.MayBeCopied = c.mayBeCopied
+				f.putJobs(t)
+				must(t, f.files.TakeSnapshot())
+				must(t, f.dir.EmptyNewestSnapshot(t.Context()))
+				f.start(t)
+				time.Sleep(time.Second)
+				for i, want := range c.snapshots {
+					time.Sleep(bloatCheckEvery)
+					if got := f.snapshots.Load(); got != want {
+						t.Errorf("%d snapshots after check %d, want %d", got, i, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestOldSnapshotIsRenewedOnlyWithJobsAndRoom(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.cfg.MayBeCopied = true
+		must(t, f.files.TakeSnapshot())
+		must(t, f.files.Grow(1_000_000))
+		time.Sleep(snapshotAge)
+		for _, c := range []struct {
+			name  string
+			event func()
+			want  bool
+		}{
+			{"without jobs", func() {}, false},
+			{"with jobs", func() { f.putJobs(t) }, true},
+			{"on a tight disk", func() { f.last.Store(&Reading{IsTight: true}) }, false},
+			{"no longer tight", func() { f.last.Store(&Reading{}) }, true},
+			{"without room for two copies", func() { f.files.Leave(1_500_000) }, false},
+		} {
+			if c.event(); f.hasOldSnapshot() != c.want {
+				t.Errorf("%s: want %t", c.name, c.want)
 			}
 		}
 	})

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"context"
 	"crypto/rand"
 	"testing"
 	"time"
@@ -43,6 +44,93 @@ func TestStartsShrinkBloatedFiles(t *testing.T) {
 					if files := f.dir.Measure(); files.IsBloated() != (start < c.starts) {
 						t.Errorf("after start %d: %+v", start, files)
 					}
+				}
+			})
+		})
+	}
+}
+
+// runDuties runs the duties of a start alone, without the goroutines that would do the same work later.
+func (f *fixture) runDuties(t *testing.T) {
+	close(f.purgeChecked)
+	<-f.CatchUp(t.Context(), t.Context())
+}
+
+func TestStartShedsHistoryAboveTheLimit(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		count := f.putHistory(t)
+		f.clusterRoom.Store(7 * mib)
+		f.runDuties(t)
+		if left := count(); left < 75 || left > 81 {
+			t.Errorf("%d records are left", left)
+		}
+	})
+}
+
+func TestWhichSnapshotsAStartTakes(t *testing.T) {
+	oldSnapshot := func(t *testing.T, f *fixture) {
+		f.cfg.MayBeCopied = true
+		f.putJobs(t)
+		must(t, f.files.TakeSnapshot())
+		f.commit(t, nil)
+		time.Sleep(snapshotAge)
+	}
+	for name, c := range map[string]struct {
+		prepare         func(*testing.T, *fixture)
+		taken, askedFor int64 // by the Keeper, and of its node
+	}{
+		"nothing is due":  {func(*testing.T, *fixture) {}, 0, 1},
+		"a tight disk":    {func(t *testing.T, f *fixture) { f.fillWithLog(t) }, 1, 1},
+		"an old snapshot": {oldSnapshot, 1, 1},
+		"a full disk":     {func(t *testing.T, f *fixture) { f.setDiskFull(t, true) }, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withKeeper(t, func(t *testing.T, f *fixture) {
+				var askedFor int64
+				f.node.SnapshotIfDue = func() error {
+					askedFor++
+					return nil
+				}
+				c.prepare(t, f)
+				f.runDuties(t)
+				if taken := f.snapshots.Load(); taken != c.taken || askedFor != c.askedFor {
+					t.Errorf("%d were taken, and %d asked for", taken, askedFor)
+				}
+			})
+		})
+	}
+}
+
+func TestSingleNodeWaitsForDutiesThatThreeProcessesHaveNotCompleted(t *testing.T) {
+	const dutiesTake = time.Second
+	for name, c := range map[string]struct {
+		inCluster bool
+		processes string // each one is killed, or completes the duties
+		want      string // whether each start blocks
+	}{
+		"single node":          {false, "kkkc", "---b"},
+		"a success in between": {false, "kkckkc", "------"},
+		"member":               {true, "kkkc", "----"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withKeeper(t, func(t *testing.T, f *fixture) {
+				f.cfg.InCluster = c.inCluster
+				got := ""
+				for _, fate := range c.processes {
+					k := New(f.dir, f.rewriter, f.node, f.cfg)
+					time.AfterFunc(dutiesTake, func() { close(k.purgeChecked) })
+					ctx, kill := context.WithCancel(t.Context())
+					began := time.Now()
+					done := k.CatchUp(ctx, t.Context())
+					got += map[bool]string{false: "-", true: "b"}[time.Since(began) >= dutiesTake]
+					if fate == 'c' {
+						<-done
+					}
+					kill()
+					k.Wait()
+				}
+				if got != c.want {
+					t.Errorf("got %s, want %s", got, c.want)
 				}
 			})
 		})

@@ -3,7 +3,9 @@ package upkeep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/raftfsm/internal/rewrite"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage/storagetest"
 	"github.com/chronos-go/chronos/store"
 )
@@ -22,8 +25,14 @@ type fixture struct {
 
 	clusterRoom atomic.Int64          // 0: that of the own disk
 	snapshotErr atomic.Pointer[error] // of each snapshot with content
+	snapshots   atomic.Int64          // tries, with or without an error
+	leaderless  atomic.Bool           // a rewrite cannot commit its empty entry
 	proposed    atomic.Int64
 }
+
+const mib = 1 << 20
+
+var errBroken = errors.New("broken")
 
 func yes() bool { return true }
 func no() bool  { return false }
@@ -33,7 +42,12 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{files: storagetest.Open(t)}
 		log := slog.New(slog.DiscardHandler)
-		catchUp := func(context.Context) error { return f.files.Commit(nil, nil) }
+		catchUp := func(context.Context) error {
+			if f.leaderless.Load() {
+				return errBroken
+			}
+			return f.files.Commit(nil, nil)
+		}
 		rewriter := rewrite.New(f.files.Directory, rewrite.Node{CatchUp: catchUp, Snapshot: f.snapshot, Writing: f.files.Writing}, log)
 		f.Keeper = New(f.files.Directory, rewriter, Node{
 			Propose: f.propose, RoomOfCluster: f.roomOfCluster, Now: time.Now,
@@ -50,6 +64,7 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 }
 
 func (f *fixture) snapshot() error {
+	f.snapshots.Add(1)
 	if err := f.snapshotErr.Load(); err != nil && !f.rewriter.OmitsContent() {
 		return *err
 	}
@@ -90,6 +105,35 @@ func (f *fixture) putJobs(t *testing.T) {
 	}
 }
 
+// setDiskFull lets another program fill the disk, or leave it again.
+func (f *fixture) setDiskFull(t *testing.T, full bool) {
+	t.Helper()
+	f.files.Leave(1 << 40)
+	if full {
+		f.files.Leave(-32 * mib)
+	}
+	if err := f.dir.Guard.Check(); (err != nil) != full {
+		t.Fatalf("the guard says %v", err)
+	}
+}
+
+// keepLog returns the log from now on. Read it only while no goroutine of the Keeper runs.
+func (f *fixture) keepLog() *strings.Builder {
+	log := &strings.Builder{}
+	f.cfg.Log = slog.New(slog.NewTextHandler(log, nil))
+	return log
+}
+
+// wasSignaled reports whether a goroutine that is not running was woken through ch, and takes the signal.
+func wasSignaled(ch chan struct{}) bool {
+	select {
+	case <-ch:
+		return true
+	default:
+		return false
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -115,4 +159,24 @@ func checkpoint(job string) *command.Command {
 
 func cancel(job string) *command.Command {
 	return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job}}}
+}
+
+func TestNodeInMemoryHasNoUpkeep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slog.New(slog.DiscardHandler)
+		dir, err := storage.OpenMemory(storage.Config{Node: "node", Logger: log, NoCompaction: true})
+		must(t, err)
+		defer func() { must(t, dir.Close()) }()
+		f := &fixture{}
+		f.Keeper = New(dir, nil, Node{Propose: f.propose}, Config{Log: log})
+		f.start(t)
+		<-f.CatchUp(t.Context(), t.Context())
+		f.Wait() // no goroutine has started
+		cmds := []*command.Command{put("cleanup", &store.Definition{RunOnFullDisk: true}), trigger("job", "")}
+		f.NoteJobsForFullDisk(cmds)
+		_, err = f.Propose(t.Context(), FromCaller, cmds)
+		if err != nil || f.MayUseReserve(nil) || f.Notes().HadJob("job") {
+			t.Errorf("it refuses work, or has a reserve or notes: %v", err)
+		}
+	})
 }
