@@ -54,6 +54,22 @@ func (f *fixture) putHistory(t *testing.T) (count func() int) {
 	}
 }
 
+// putItems stores "job" with 3 MB of items that have just ended.
+func (f *fixture) putItems(t *testing.T, status store.Status) {
+	t.Helper()
+	f.commit(t, func(tx *store.Tx) error {
+		payload := make([]byte, 500_000)
+		err := errors.Join(tx.PutJob("job", &store.Job{Definition: &store.Definition{Handler: "h"}}), tx.PutSchedule("job", &store.Schedule{Rows: 6}))
+		for i := range int64(6) {
+			key := store.ExecutionKey(i, store.Origin_ORIGIN_TRIGGER, "x")
+			err = errors.Join(err, tx.PutPayload("job", key, payload),
+				tx.PutExecution("job", key, &store.Execution{Origin: store.Origin_ORIGIN_TRIGGER, Status: status, EndedAt: time.Now().UnixNano(), HasPayload: true}))
+		}
+		return err
+	})
+	must(t, f.dir.State.Flush())
+}
+
 // With a room of 7 MiB, the limit is 1.75 MiB, and a round sheds down to seven eighths of that.
 func TestHistoryGivesWayBeforeWork(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -141,17 +157,7 @@ func TestSurveyTellsHistoryFromWork(t *testing.T) {
 			t.Errorf("with history alone: %+v, and %+v", r, f.RoomUse())
 		}
 		f.clusterRoom.Store(16 * mib)
-		f.commit(t, func(tx *store.Tx) error {
-			payload := make([]byte, 500_000)
-			err := errors.Join(tx.PutJob("job", &store.Job{Definition: &store.Definition{Handler: "h"}}), tx.PutSchedule("job", &store.Schedule{Rows: 6}))
-			for i := range int64(6) {
-				key := store.ExecutionKey(i, store.Origin_ORIGIN_TRIGGER, "x")
-				err = errors.Join(err, tx.PutPayload("job", key, payload),
-					tx.PutExecution("job", key, &store.Execution{Origin: store.Origin_ORIGIN_TRIGGER, Status: store.Status_STATUS_FAILED, HasPayload: true}))
-			}
-			return err
-		})
-		must(t, f.dir.State.Flush())
+		f.putItems(t, store.Status_STATUS_FAILED)
 		f.MeasureSoon()
 		synctest.Wait()
 		if use := f.RoomUse(); use == nil || use.Job != "job" || use.JobBytes < 3_000_000 || use.Bytes > 3_200_000 || !strings.Contains(use.What, "failed") || use.Repair == "" {
@@ -217,6 +223,35 @@ func TestRefusedSheddingIsRetriedAfterAPause(t *testing.T) {
 		f.Wait()
 		if tries := f.proposed.Load(); tries != 3 || strings.Count(log.String(), "a restore runs") != 1 || strings.Contains(log.String(), "dropping") {
 			t.Errorf("after %d tries:\n%s", tries, log)
+		}
+	})
+}
+
+// Those who wait for a result must be able to read it.
+func TestRoundThatShedsNothingLogsNothing(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		log := f.keepLog()
+		f.putItems(t, store.Status_STATUS_SUCCEEDED)
+		f.clusterRoom.Store(10 * mib)
+		must(t, f.surveyAndShed(t.Context()))
+		if f.Reading().excess() == 0 || f.proposed.Load() > 0 || log.Len() > 0 {
+			t.Errorf("%d commands for an excess of %d bytes:\n%s", f.proposed.Load(), f.Reading().excess(), log)
+		}
+	})
+}
+
+func TestSurveyNotesItsDurationAndAnswersRequestsFromMeanwhile(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.putHistory(t)
+		f.clusterRoom.Store(9 * mib)
+		f.node.Now = func() time.Time { // a survey reads the clock once
+			time.Sleep(time.Second)
+			signal(f.surveyDue)
+			return time.Now()
+		}
+		must(t, f.surveyAndShed(t.Context()))
+		if s := f.survey.Load(); s.took != time.Second || wasSignaled(f.surveyDue) {
+			t.Errorf("the survey is wrong, or due again: %+v", s)
 		}
 	})
 }

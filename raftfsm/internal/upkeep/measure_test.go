@@ -181,3 +181,31 @@ func TestReadingCountsDueAndDelayedExecutions(t *testing.T) {
 		}
 	})
 }
+
+func TestSpaceIsReclaimedOnlyIfAStepHelps(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.fillWithLog(t)
+		for _, c := range []struct {
+			name    string
+			spare   int64
+			isTight bool
+		}{{"enough space", 100 * mib, false}, {"a long log", mib, true}, {"another program has filled the disk", -32 * mib, false}} {
+			f.files.Leave(c.spare)
+			f.measureSpace()
+			if r, reclaims := f.Reading(), wasSignaled(f.reclaim); reclaims != c.isTight || r.IsTight != c.isTight || r.MustWait != c.isTight {
+				t.Errorf("%s: reclaims: %t, with %+v", c.name, reclaims, r)
+			}
+		}
+	})
+}
+
+func TestDiskWithoutAnyRoomIsLeftToTheGuard(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		must(t, f.files.Grow(2_000_000))
+		f.setDiskFull(t, true)
+		f.measureSpace()
+		if r := f.Reading(); r.OwnRoom != 0 || r.LacksRoom() || r.admissionPending {
+			t.Errorf("%+v", r)
+		}
+	})
+}

@@ -177,9 +177,74 @@ func TestStartingNodeDoesNotDropItsLog(t *testing.T) {
 		if err := f.reclaimOnTightDisk(t.Context()); err != nil || f.snapshots.Load() > 0 || time.Since(began) != reclaimRetryMin {
 			t.Errorf("after %v and %d snapshots: %v", time.Since(began), f.snapshots.Load(), err)
 		}
-		f.node.IsOpen = yes
-		if err := f.reclaimOnTightDisk(t.Context()); f.snapshots.Load() == 0 {
-			t.Errorf("an open node takes no step: %v", err)
+	})
+}
+
+func TestOpenNodeOrFullDiskDropsTheLog(t *testing.T) {
+	for name, isOpen := range map[string]bool{"an open node": true, "a start on a full disk": false} {
+		t.Run(name, func(t *testing.T) {
+			withKeeper(t, func(t *testing.T, f *fixture) {
+				must(t, f.files.Grow(2_000_000))
+				f.fillWithLog(t)
+				f.setDiskFull(t, !isOpen)
+				f.files.Leave(mib / 2) // the guard learns of this only at the next write
+				f.node.IsOpen = func() bool { return isOpen }
+				if err := f.reclaimOnTightDisk(t.Context()); f.snapshots.Load() == 0 {
+					t.Errorf("it takes no step: %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestLogStaysIfASnapshotFailsForAnotherReason(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.snapshotErr.Store(&errBroken)
+		if err := f.shortenOrDropLog(t.Context()); !errors.Is(err, errBroken) || f.snapshots.Load() != 1 {
+			t.Errorf("after %d snapshots: %v", f.snapshots.Load(), err)
+		}
+	})
+}
+
+func TestPauseShortensOnlyALogThatFillsTheDisk(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.snapshotErr.Store(&errBroken)
+		f.fillWithLog(t)
+		for name, c := range map[string]struct {
+			keepsFailing bool
+			spare, tries int64
+		}{
+			"after the first failure": {false, mib / 2, 0},
+			"with some space left":    {true, 4 * mib, 0},
+			"it fills the disk":       {true, mib / 2, 1}, // a try that fails is not repeated within the pause
+		} {
+			f.reclaimFails.Store(c.keepsFailing)
+			f.files.Leave(c.spare)
+			began := time.Now()
+			f.pauseReclaiming(t.Context(), time.Minute)
+			if tries, took := f.snapshots.Swap(0), time.Since(began); tries != c.tries || took < time.Minute {
+				t.Errorf("%s: %d tries in %v", name, tries, took)
+			}
+		}
+	})
+}
+
+func TestSingleNodeDoesNotShrinkAgainWhileItsLogGrows(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.cfg.MayBeCopied = true
+		f.putJobs(t)
+		must(t, f.files.TakeSnapshot())
+		f.start(t)
+		time.Sleep(time.Second)
+		for i, c := range []struct{ growth, snapshots int }{{mib, 1}, {mib, 1}, {0, 2}} {
+			must(t, f.files.Commit(make([]byte, c.growth), nil))
+			if !f.dir.Measure().Emptied { // which counts like bloated files
+				must(t, f.dir.EmptyNewestSnapshot(t.Context()))
+			}
+			time.Sleep(bloatCheckEvery)
+			if got := f.snapshots.Load(); got != int64(c.snapshots) {
+				t.Errorf("%d snapshots after check %d, want %d", got, i, c.snapshots)
+			}
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -91,6 +92,10 @@ func TestWhichSnapshotsAStartTakes(t *testing.T) {
 					askedFor++
 					return nil
 				}
+				f.node.Now = func() time.Time {
+					t.Error("it takes a survey far from the limit")
+					return time.Now()
+				}
 				c.prepare(t, f)
 				f.runDuties(t)
 				if taken := f.snapshots.Load(); taken != c.taken || askedFor != c.askedFor {
@@ -105,16 +110,23 @@ func TestSingleNodeWaitsForDutiesThatThreeProcessesHaveNotCompleted(t *testing.T
 	const dutiesTake = time.Second
 	for name, c := range map[string]struct {
 		inCluster bool
-		processes string // each one is killed, or completes the duties
-		want      string // whether each start blocks
+		// isUnverified says that the size of the state is unknown, and that the duties were completed recently.
+		isUnverified bool
+		processes    string // each one is killed, or completes the duties
+		want         string // whether each start blocks
 	}{
-		"single node":          {false, "kkkc", "---b"},
-		"a success in between": {false, "kkckkc", "------"},
-		"member":               {true, "kkkc", "----"},
+		"single node":          {false, false, "kkkc", "---b"},
+		"a success in between": {false, false, "kkckkkc", "------b"},
+		"only a verification":  {false, true, "kkkk", "----"},
+		"member":               {true, false, "kkkc", "----"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withKeeper(t, func(t *testing.T, f *fixture) {
 				f.cfg.InCluster = c.inCluster
+				if c.isUnverified {
+					f.Notes().Done(duties.Files)
+					f.forgetSize(t)
+				}
 				got := ""
 				for _, fate := range c.processes {
 					k := New(f.dir, f.rewriter, f.node, f.cfg)
@@ -135,4 +147,25 @@ func TestSingleNodeWaitsForDutiesThatThreeProcessesHaveNotCompleted(t *testing.T
 			})
 		})
 	}
+}
+
+// forgetSize makes the size of the state unknown, by closing the state. A start verifies only a very large one later.
+func (f *fixture) forgetSize(t *testing.T) {
+	t.Helper()
+	must(t, f.dir.State.Close())
+}
+
+func TestWaitForTheVerificationEndsWithTheContextOrTheNode(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.forgetSize(t)
+		for nodeErr, want := range map[error]time.Duration{nil: time.Second, errBroken: 0} {
+			f.node.Err = func() error { return nodeErr }
+			ctx, stop := context.WithTimeout(t.Context(), time.Second)
+			began := time.Now()
+			if f.awaitVerified(ctx) || time.Since(began) != want {
+				t.Errorf("with %v, it has waited for %v", nodeErr, time.Since(began))
+			}
+			stop()
+		}
+	})
 }

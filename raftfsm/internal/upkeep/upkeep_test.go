@@ -5,18 +5,25 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/raftfsm/internal/rewrite"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage/storagetest"
 	"github.com/chronos-go/chronos/store"
 )
+
+func TestMain(m *testing.M) {
+	testquick.Prepare()
+	os.Exit(m.Run())
+}
 
 // A fixture is a Keeper of an open node that leads, and accepts each command without applying it.
 type fixture struct {
@@ -177,6 +184,16 @@ func TestNodeInMemoryHasNoUpkeep(t *testing.T) {
 		_, err = f.Propose(t.Context(), FromCaller, cmds)
 		if err != nil || f.MayUseReserve(nil) || f.Notes().HadJob("job") {
 			t.Errorf("it refuses work, or has a reserve or notes: %v", err)
+		}
+	})
+}
+
+func TestFirstCallFindsAReading(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.clusterRoom.Store(100 * mib)
+		f.StartRemoving(t.Context())
+		if r := f.Reading(); r.Room != 100*mib {
+			t.Errorf("%+v", r)
 		}
 	})
 }
