@@ -77,3 +77,16 @@ func TestLastingRoomSurvivesARestart(t *testing.T) {
 		}
 	})
 }
+
+// A command may run each night, while another program dumps its database.
+func TestShortageCountsOnlyAPartOfTheTimeBetweenProcesses(t *testing.T) {
+	withKeeper(t, func(t *testing.T, f *fixture) {
+		f.lastingRoom(&Reading{OwnRoom: 6400, Total: 9000})
+		for night, want := range []int64{6400, 6400, 6400, 6400, 100} {
+			time.Sleep(24 * time.Hour)
+			if got := New(f.dir, f.rewriter, f.node, f.cfg).lastingRoom(&Reading{OwnRoom: 100, Total: 9000}); got != want {
+				t.Errorf("night %d: %d, want %d", night, got, want)
+			}
+		}
+	})
+}
