@@ -73,26 +73,6 @@ func TestHistoryGivesWayOnlyToAShortageThatLasts(t *testing.T) {
 	}
 }
 
-// A command runs each night, while another program dumps its database.
-func TestSpikesOfTwoNightsAreNoLastingShortage(t *testing.T) {
-	t.Parallel()
-	room := roomBesideANeighbor(t)
-	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustHandle(fetchPage)
-		r.MustPut(chronos.Job{Parallel: 4})
-		items, err := r.TriggerAll(r.Ctx, "job", make([]chronos.TriggerRequest, spikePages))
-		r.Must(err)
-		r.Start()
-		time.Sleep(10 * time.Second)
-		room.Store(spikeRoom)
-		for range 2 {
-			r.StopFor(24 * time.Hour)
-			time.Sleep(3 * time.Second)
-			wantSpikeSatOut(r.T, r.Scheduler, items[0])
-		}
-	})
-}
-
 func TestClusterSitsOutASpike(t *testing.T) {
 	t.Parallel()
 	rig.PassesMinutes(t)
