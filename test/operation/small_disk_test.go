@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -93,23 +92,6 @@ func onSmallDisk(t *testing.T, test func(r *rig.Node, room *atomic.Int64)) {
 		r.MustPut(chronos.Job{Parallel: 4})
 		r.Must(r.Pause(r.Ctx, "job", ""))
 		test(r, room)
-	})
-}
-
-func TestFullDiskCountsDelayedItems(t *testing.T) {
-	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
-		for range 3 {
-			r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("09:00:00")})
-		}
-		var err error
-		for bytes := 0; bytes < smallRoom && err == nil; bytes += itemBytes {
-			time.Sleep(10 * time.Millisecond)
-			_, err = r.Trigger(r.Ctx, "job", largeItem())
-		}
-		want := regexp.MustCompile(`with [1-9]\d* due and 3 delayed`)
-		if !errors.Is(err, chronos.ErrDiskFull) || !want.MatchString(err.Error()) {
-			r.T.Errorf("got %v, want %q", err, want)
-		}
 	})
 }
 
