@@ -37,13 +37,14 @@ func TestDeletionGoesOnUntilNoExecutionIsLeft(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(f *fixture) // after the first step
 		jobExists bool
+		steps     int
 	}{
-		"alone": {meanwhile: func(*fixture) {}},
-		"another call ends the rest": {meanwhile: func(f *fixture) {
+		"alone": {steps: 3, meanwhile: func(*fixture) {}},
+		"another call ends the rest": {steps: 2, meanwhile: func(f *fixture) {
 			for f.apply(deletion("job")).Count > 0 {
 			}
 		}},
-		"another call puts the job again": {jobExists: true, meanwhile: func(f *fixture) {
+		"another call puts the job again": {steps: 2, jobExists: true, meanwhile: func(f *fixture) {
 			_, err := f.Call("").Commit(f.ctx, appending("job", "new"))
 			must(f.t, err)
 		}},
@@ -60,7 +61,7 @@ func TestDeletionGoesOnUntilNoExecutionIsLeft(t *testing.T) {
 					return time.Now()
 				}
 				must(t, f.Call("").DeleteInSteps(f.ctx, "job", Need{}, Fixed(Need{}, deletion("job")).Command))
-				if left, job := f.unfinished(), f.job("job").Job; steps < 2 || left != 0 || (job != nil) != c.jobExists {
+				if left, job := f.unfinished(), f.job("job").Job; steps != c.steps || left != 0 || (job != nil) != c.jobExists {
 					t.Errorf("after %d steps, %d executions are left, and the job is %v", steps, left, job)
 				}
 			})
