@@ -90,3 +90,14 @@ func TestShortageCountsOnlyAPartOfTheTimeBetweenProcesses(t *testing.T) {
 		}
 	})
 }
+
+// Each change costs a write of the notes.
+func TestShortageChangesTheNotesOnceAMinute(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	room := nextLastingRoom(duties.Room{Bytes: 6400}, 100, began)
+	for after, changes := range map[time.Duration]bool{time.Minute - 1: false, time.Minute: true} {
+		if got := nextLastingRoom(room, 100, began.Add(after)); (got != room) != changes {
+			t.Errorf("after %v, %+v becomes %+v", after, room, got)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
+	"github.com/chronos-go/chronos/store"
 )
 
 // fillWithLog lets the log take nearly all of the volume, with entries that leave the state as it is.
@@ -148,17 +149,28 @@ func TestPauseAfterAFailedReclaimDoubles(t *testing.T) {
 }
 
 // Without a leader, the new log must keep all entries that a leader may send again.
-func TestStepThatFreesNothingIsNotRepeated(t *testing.T) {
+func TestStepThatFreesNothingIsRepeatedOnlyAfterAChange(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.leaderless.Store(true)
+		data := make([]byte, 2*measureAfterBytes)
+		f.commit(t, func(tx *store.Tx) error { return tx.PutPayload("job", "item", data) })
 		f.fillWithLog(t)
 		must(t, f.rewriter.ShortenLog(t.Context())) // this frees the unused pages of the file
-		f.files.Leave(1100 << 10)
-		f.snapshots.Store(0)
-		ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		defer stop()
-		if err := f.reclaimOnTightDisk(ctx); !errors.Is(err, errNothingFreed) || f.snapshots.Load() != 1 {
-			t.Errorf("after %d snapshots: %v", f.snapshots.Load(), err)
+		for name, c := range map[string]struct {
+			meanwhile func()
+			steps     int64
+		}{
+			"no change":         {nil, 1},
+			"the state shrinks": {func() { f.commit(t, func(tx *store.Tx) error { return tx.DeletePayload("job", "item") }) }, 2},
+		} {
+			f.files.Leave(1100 << 10)
+			f.snapshots.Store(0)
+			f.meanwhile = c.meanwhile
+			ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			if err := f.reclaimOnTightDisk(ctx); !errors.Is(err, errNothingFreed) || f.snapshots.Load() != c.steps {
+				t.Errorf("%s: after %d steps: %v", name, f.snapshots.Load(), err)
+			}
+			stop()
 		}
 	})
 }

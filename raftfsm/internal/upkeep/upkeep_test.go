@@ -35,6 +35,7 @@ type fixture struct {
 	snapshots   atomic.Int64          // tries, with or without an error
 	leaderless  atomic.Bool           // a rewrite cannot commit its empty entry
 	proposed    atomic.Int64
+	meanwhile   func() // runs once, before the next snapshot
 }
 
 const mib = 1 << 20
@@ -72,6 +73,10 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 
 func (f *fixture) snapshot() error {
 	f.snapshots.Add(1)
+	if event := f.meanwhile; event != nil {
+		f.meanwhile = nil
+		event()
+	}
 	if err := f.snapshotErr.Load(); err != nil && !f.rewriter.OmitsContent() {
 		return *err
 	}
