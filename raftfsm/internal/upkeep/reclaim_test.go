@@ -24,6 +24,11 @@ func (f *fixture) fillWithLog(t *testing.T) {
 	f.files.Leave(1100 << 10)
 }
 
+// startBloatChecks starts reclaimSpace alone. On 32 bits, a measurement would have an emptied snapshot replaced at once.
+func (f *fixture) startBloatChecks(t *testing.T) {
+	f.tasks.Go(func() { f.reclaimSpace(t.Context()) })
+}
+
 func TestTightDiskIsReclaimedAtOnce(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.fillWithLog(t)
@@ -246,7 +251,7 @@ func TestSingleNodeDoesNotShrinkAgainWhileItsLogGrows(t *testing.T) {
 		f.cfg.MayBeCopied = true
 		f.putJobs(t)
 		must(t, f.files.TakeSnapshot())
-		f.start(t)
+		f.startBloatChecks(t)
 		time.Sleep(time.Second)
 		for i, c := range []struct{ growth, snapshots int }{{mib, 1}, {mib, 1}, {0, 2}} {
 			must(t, f.files.Commit(make([]byte, c.growth), nil))
@@ -273,7 +278,7 @@ func TestRunningNodeShrinksBloatedFiles(t *testing.T) {
 				f.putJobs(t)
 				must(t, f.files.TakeSnapshot())
 				must(t, f.dir.EmptyNewestSnapshot(t.Context()))
-				f.start(t)
+				f.startBloatChecks(t)
 				time.Sleep(time.Second)
 				for i, want := range c.snapshots {
 					time.Sleep(bloatCheckEvery)
