@@ -189,7 +189,7 @@ func TestSpaceIsReclaimedOnlyIfAStepHelps(t *testing.T) {
 			name    string
 			spare   int64
 			isTight bool
-		}{{"enough space", 100 * mib, false}, {"a long log", mib, true}, {"another program has filled the disk", -32 * mib, false}} {
+		}{{"enough space", 100 * mib, false}, {"a long log", mib, true}, {"another program has filled the disk", -60 * mib, false}} {
 			f.files.Leave(c.spare)
 			f.measureSpace()
 			if r, reclaims := f.Reading(), wasSignaled(f.reclaim); reclaims != c.isTight || r.IsTight != c.isTight || r.MustWait != c.isTight {

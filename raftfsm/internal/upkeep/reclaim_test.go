@@ -232,7 +232,7 @@ func TestPauseShortensOnlyALogThatFillsTheDisk(t *testing.T) {
 			spare, tries int64
 		}{
 			"after the first failure": {false, mib / 2, 0},
-			"with some space left":    {true, 4 * mib, 0},
+			"with some space left":    {true, 64 * mib, 0},
 			"it fills the disk":       {true, mib / 2, 1}, // a try that fails is not repeated within the pause
 		} {
 			f.reclaimFails.Store(c.keepsFailing)
