@@ -218,8 +218,8 @@ func TestRefusedSheddingIsRetriedAfterAPause(t *testing.T) {
 		f.clusterRoom.Store(5 * mib) // new work waits, so the disk is measured often
 		ctx, stop := context.WithTimeout(t.Context(), 2*reclaimRetryMin+reclaimRetryMin/2)
 		defer stop()
-		f.StartFreeing(ctx)
-		f.StartRemoving(ctx)
+		f.StartReclaiming(ctx)
+		f.StartShedAndPurge(ctx)
 		f.Wait()
 		if tries := f.proposed.Load(); tries != 3 || strings.Count(log.String(), "a restore runs") != 1 || strings.Contains(log.String(), "dropping") {
 			t.Errorf("after %d tries:\n%s", tries, log)

@@ -145,7 +145,7 @@ func TestPauseAfterAFailedReclaimDoubles(t *testing.T) {
 		f.fillWithLog(t)
 		ctx, stop := context.WithTimeout(t.Context(), 20*time.Second)
 		defer stop()
-		f.StartFreeing(ctx)
+		f.StartReclaiming(ctx)
 		f.Wait()
 		if tries := f.snapshots.Load(); tries != 5 || strings.Count(log.String(), "cannot free disk space") != 1 { // after 0, 1, 3, 7 and 15 s
 			t.Errorf("after %d tries:\n%s", tries, log)

@@ -40,7 +40,7 @@ func (k *Keeper) MayUseReserve(body []byte) bool {
 	left, size := k.dir.Log.ReservedBytes(free)
 	// A follower must append its leader's entries in any case, so it leaves the decision to the leader. That lets
 	// its attempts end.
-	follows := k.node.Follows()
+	follows := k.node.IsFollower()
 	if left < reserveEntry && !follows { // not enough for one more log entry
 		return false
 	}

@@ -109,7 +109,7 @@ func TestOnlyAFollowerGoesOnWithoutAReserve(t *testing.T) {
 		if mayUse(trigger("cleanup", "")) || mayUse(result) {
 			t.Error("a leader goes on")
 		}
-		f.node.Follows = yes
+		f.node.IsFollower = yes
 		keepPayload := &command.Command{Body: &command.Command_KeepPayload{KeepPayload: &command.KeepPayload{Job: "job"}}}
 		if !mayUse(result, checkpoint("job"), keepPayload) {
 			t.Error("the attempts of a follower cannot end")

@@ -20,10 +20,10 @@ const verificationValidFor = time.Hour
 // crash loop would replay the log entries of all earlier ones.
 const replayBytesMax = 128 << 10
 
-// CatchUp runs the duties that are due, in the background and until ctx ends. Call it after StartRemoving. If the last
+// RunStartupDuties runs the duties that are due, in the background and until ctx ends. Call it after StartShedAndPurge. If the last
 // processes of a single node have all exited before completing them, it blocks; see Notebook.Await. It returns a channel that is
 // closed when the duties have ended.
-func (k *Keeper) CatchUp(ctx, starting context.Context) <-chan struct{} {
+func (k *Keeper) RunStartupDuties(ctx, starting context.Context) <-chan struct{} {
 	done := make(chan struct{})
 	if k.isInMemory() {
 		close(done)

@@ -17,7 +17,7 @@ func TestStartFlushesALongReplay(t *testing.T) {
 			payload := make([]byte, replayBytesMax*2/3)
 			_, _ = rand.Read(payload)
 			f.commit(t, func(tx *store.Tx) error { return tx.PutPayload("job", rand.Text(), payload) })
-			f.CatchUp(t.Context(), t.Context())
+			f.RunStartupDuties(t.Context(), t.Context())
 			time.Sleep(200 * time.Millisecond)
 			if pending := f.dir.State.PendingBytes(); (pending == 0) != wantFlushed {
 				t.Errorf("%d bytes are pending", pending)
@@ -40,7 +40,7 @@ func TestStartsShrinkBloatedFiles(t *testing.T) {
 				f.start(t)
 				for start := 1; start <= c.starts; start++ {
 					f.commit(t, nil)
-					f.CatchUp(t.Context(), t.Context())
+					f.RunStartupDuties(t.Context(), t.Context())
 					time.Sleep(200 * time.Millisecond)
 					if files := f.dir.Measure(); files.IsBloated() != (start < c.starts) {
 						t.Errorf("after start %d: %+v", start, files)
@@ -54,7 +54,7 @@ func TestStartsShrinkBloatedFiles(t *testing.T) {
 // runDuties runs the duties of a start alone, without the goroutines that would do the same work later.
 func (f *fixture) runDuties(t *testing.T) {
 	close(f.purgeChecked)
-	<-f.CatchUp(t.Context(), t.Context())
+	<-f.RunStartupDuties(t.Context(), t.Context())
 }
 
 func TestStartShedsHistoryAboveTheLimit(t *testing.T) {
@@ -133,7 +133,7 @@ func TestSingleNodeWaitsForDutiesThatThreeProcessesHaveNotCompleted(t *testing.T
 					time.AfterFunc(dutiesTake, func() { close(k.purgeChecked) })
 					ctx, kill := context.WithCancel(t.Context())
 					began := time.Now()
-					done := k.CatchUp(ctx, t.Context())
+					done := k.RunStartupDuties(ctx, t.Context())
 					got += map[bool]string{false: "-", true: "b"}[time.Since(began) >= dutiesTake]
 					if fate == 'c' {
 						<-done

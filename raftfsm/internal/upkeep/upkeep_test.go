@@ -64,7 +64,7 @@ func withKeeper(t *testing.T, test func(t *testing.T, f *fixture)) {
 			RetryLevel:           func(error) slog.Level { return slog.LevelWarn },
 			ConfirmCurrent:       func(context.Context) bool { return true },
 			Err:                  func() error { return nil },
-			IsOpen:               yes, IsLeader: yes, LeaderSheds: yes, IsStopping: no, Follows: no, FreesSpace: no,
+			IsOpen:               yes, IsLeader: yes, LeaderSheds: yes, IsStopping: no, IsFollower: no, FreesSpace: no,
 		}, Config{Log: log})
 		t.Cleanup(f.Wait)
 		test(t, f)
@@ -97,8 +97,8 @@ func (f *fixture) roomOfCluster(own, _ int64) (int64, string) {
 
 // start starts all goroutines, which end with the test.
 func (f *fixture) start(t *testing.T) {
-	f.StartFreeing(t.Context())
-	f.StartRemoving(t.Context())
+	f.StartReclaiming(t.Context())
+	f.StartShedAndPurge(t.Context())
 	synctest.Wait()
 }
 
@@ -182,7 +182,7 @@ func TestNodeInMemoryHasNoUpkeep(t *testing.T) {
 		f := &fixture{}
 		f.Keeper = New(dir, nil, Node{Propose: f.propose}, Config{Log: log})
 		f.start(t)
-		<-f.CatchUp(t.Context(), t.Context())
+		<-f.RunStartupDuties(t.Context(), t.Context())
 		f.Wait() // no goroutine has started
 		cmds := []*command.Command{put("cleanup", &store.Definition{RunOnFullDisk: true}), trigger("job", "")}
 		f.NoteJobsForFullDisk(cmds)
@@ -196,7 +196,7 @@ func TestNodeInMemoryHasNoUpkeep(t *testing.T) {
 func TestFirstCallFindsAReading(t *testing.T) {
 	withKeeper(t, func(t *testing.T, f *fixture) {
 		f.clusterRoom.Store(100 * mib)
-		f.StartRemoving(t.Context())
+		f.StartShedAndPurge(t.Context())
 		if r := f.Reading(); r.Room != 100*mib {
 			t.Errorf("%+v", r)
 		}
