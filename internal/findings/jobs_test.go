@@ -30,3 +30,61 @@ func TestManySuspectsAreListedOnceAMinute(t *testing.T) {
 		}
 	}
 }
+
+func TestOverdueJob(t *testing.T) {
+	overdue := func(s *state) *jobState {
+		j := s.job("job", &def{SucceedWithin: int64(hour)})
+		j.state.SucceedFrom = nanos(-day)
+		j.item(0).succeed(0)
+		s.suspects = Suspects{Overdue: 1, OverdueJobs: []string{"job"}}
+		return j
+	}
+	rule(t, "it has not succeeded within its time", func(s *state) {
+		overdue(s)
+		s.wantFrom(hour+1, "overdue job (alarm)").began(hour).says("not succeeded for 60 minutes").advises("chronos why job")
+	})
+	rule(t, "a node with an old state cannot tell", func(s *state) {
+		overdue(s)
+		s.node.OutOfTouch = true
+		s.want(day, "not-ready (warning)")
+	})
+	rule(t, "a failure since its last success explains it", func(s *state) {
+		overdue(s).item(minute).fail(0)
+		s.want(2*hour, "failing job (alarm)")
+	})
+	rule(t, "an earlier failure does not", func(s *state) {
+		overdue(s).item(-minute).fail(0)
+		s.want(2*hour, "overdue job (alarm), failing job")
+	})
+	rule(t, "more are overdue than are named", func(s *state) {
+		overdue(s)
+		s.suspects.Overdue = 2
+		s.now = 2 * hour
+		s.wantFor(only("other"), "incomplete (warning)")
+	})
+}
+
+func TestJobInTrouble(t *testing.T) {
+	rule(t, "it is an alarm from the first look on, and explains its pause", func(s *state) {
+		s.queue().pause(-day)
+		s.suspects.Trouble = map[string]string{"job": "unknown time zone"}
+		f := s.want(hour, "trouble job (alarm)").says("cannot go on: unknown time zone")
+		f.check(f.Subject.Kind == "h", "the kind", "h")
+		s.want(2*hour, "trouble job (alarm)").began(hour)
+	})
+	rule(t, "a mistake in Define leaves no job", func(s *state) {
+		s.suspects.Trouble = map[string]string{"job": "no handler"}
+		s.want(0, "trouble job (alarm)")
+	})
+	rule(t, "too many make the look incomplete", func(s *state) {
+		s.queue().item(0).fail(0)
+		s.suspects.Trouble = map[string]string{}
+		for i := range rememberedMax + 1 {
+			s.suspects.Trouble[strconv.Itoa(i)] = "unknown time zone"
+		}
+		s.wantFor(only("job"), "incomplete (warning), failing job").says("Not all of your jobs")
+		if !s.lookAt(0).isCut {
+			s.t.Error("the counts seem exact")
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package findings
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// troubledJobs adds two jobs, so that each list has several entries.
+func troubledJobs(s *state) {
+	for _, id := range []string{"a", "b"} {
+		j := s.job(id, &def{Schedule: "@hourly"})
+		j.pauseForAMonth(0)
+		for _, c := range j.customers(2) {
+			j.pauseGroup("paused "+c.group, 0, "support")
+			c.run(0).start()
+			j.item(0).retry(1, hour)
+			j.item(0).fail(0)
+			j.item(-2 * day).fail(0)
+			c.run(-hour).skip().owe()
+		}
+	}
+}
+
+func TestEachListContinuesAtAnyKey(t *testing.T) {
+	for name, unindexed := range map[string]bool{"with the query index": false, "without it": true} {
+		rule(t, name, func(s *state) {
+			s.unindexed = unindexed
+			troubledJobs(s)
+			s.now = minute
+			s.must(s.view(func(r *store.Reader) error {
+				l := newLook(s.finder, s.node)
+				l.r = r
+				entries := 0
+				for _, one := range l.lists() {
+					keys := func(from string, most int) (all []string) {
+						s.must(one.each(from, func(key string, _ bool) bool {
+							all = append(all, key)
+							return len(all) < most
+						}))
+						return all
+					}
+					all := keys("", 99)
+					entries += len(all)
+					for i, key := range all {
+						if rest := keys(key, 99); !slices.Equal(rest, all[i:]) {
+							s.t.Errorf("%s: from %q on, it has %q, want %q", one.name, key, rest, all[i:])
+						}
+						if first := keys(key, 1); len(first) != 1 {
+							s.t.Errorf("%s: it goes on after a stop, with %q", one.name, first)
+						}
+					}
+				}
+				if entries < 30 {
+					s.t.Errorf("the lists have only %d entries", entries)
+				}
+				return l.err
+			}))
+		})
+	}
+}
+
+func TestRulesWorkWithoutTheQueryIndex(t *testing.T) {
+	s := newState(t)
+	s.unindexed = true
+	s.job("failed", &def{}).item(0).fail(0)
+	s.job("hangs", &def{}).item(0).start()
+	s.job("waits", &def{}).item(0).in("ann")
+	s.job("rests", &def{}).pause(-day)
+	s.job("customers", &def{}).pauseGroup("ann", -day, "support")
+	s.want(hour, "paused rests (warning), groups-paused customers ann (warning), hung hangs, failing failed, capacity waits")
+}
+
+// A look must not pay for entries that the index alone clears.
+func TestHarmlessEntriesAreNotRead(t *testing.T) {
+	const n = 200
+	for name, add := range map[string]func(j *jobState, i int){
+		"canceled items": func(j *jobState, _ int) { j.item(0).end(store.Status_STATUS_CANCELED, 0) },
+		"skipped runs":   func(j *jobState, i int) { j.run(-2*day - seconds(i)).skip() },
+		"old missed runs": func(j *jobState, i int) {
+			j.run(-2*day - seconds(i)).miss(store.Reason_REASON_WINDOW)
+		},
+		"earlier failed runs": func(j *jobState, i int) { j.run(-9*day - seconds(i)).fail(0) },
+		"holidays":            func(j *jobState, i int) { j.pauseGroup(seconds(i).String(), 0, "") },
+		"a deleted job":       func(j *jobState, i int) { j.item(0).fail(0); j.run(-seconds(i + 1)).skip(); j.record.Deleted = true },
+	} {
+		rule(t, name, func(s *state) {
+			j := s.scheduled()
+			for i := range n {
+				add(j, i)
+			}
+			j.ran(minute, ".....")
+			if cost := s.lookAt(minute).cost; cost > n*recordCost {
+				s.t.Errorf("the look costs %d", cost)
+			}
+		})
+	}
+}
+
+func seconds(n int) time.Duration { return time.Duration(n) * second }
