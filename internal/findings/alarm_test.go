@@ -117,17 +117,34 @@ func TestStoppedByFailures(t *testing.T) {
 		"runs of which retention has removed the first": {func(s *state) {
 			j := s.scheduled()
 			j.ran(30*minute, ".FF")
-			j.state.Pruned = &store.Pruned{Any: nanos(-30 * minute), Failed: nanos(-30 * minute)}
+			prune(j, -30*minute)
 		}, "failing job", hour},
 		"a run, after retention has removed an earlier outage": {func(s *state) {
 			j := s.scheduled()
 			j.ran(30*minute, "F.F")
-			j.state.Pruned = &store.Pruned{Any: nanos(-hour), Failed: nanos(-hour)}
+			prune(j, -hour)
+		}, "failing job", 2 * hour},
+		"a run, after retention has removed a dismissed one": {func(s *state) {
+			j := s.scheduled()
+			j.run(-hour).fail(0).dismiss()
+			j.run(0).fail(0)
+			prune(j, -hour)
+		}, "failing job", 2 * hour},
+		"a run, and an item that began before the last success": {func(s *state) {
+			j := s.scheduled()
+			j.item(-2*hour).retry(1, 2*hour).fail(0)
+			j.ran(hour, ".F")
 		}, "failing job", 2 * hour},
 		"a run whose record is gone": {func(s *state) {
 			j := s.scheduled()
 			j.run(0).fail(0)
-			j.state.Pruned = &store.Pruned{Any: nanos(0), Failed: nanos(0)}
+			prune(j, 0)
+		}, "failing job", 2 * hour},
+		"a run, after earlier runs of another job with that ID": {func(s *state) {
+			j := s.scheduled()
+			j.run(-day).fail(0)[0].Generation = 0
+			j.run(0).fail(0)
+			j.record.CreatedAt = nanos(-hour)
 		}, "failing job", 2 * hour},
 		"a run of a paused job": {func(s *state) { s.scheduled().run(0).fail(0); s.jobs[0].pauseForAMonth(0) }, "failing job", noAlarm},
 		"a run of a resumed job": {func(s *state) {
@@ -175,6 +192,7 @@ func TestStoppedByWorkThatStandsStill(t *testing.T) {
 	for name, c := range map[string]stop{
 		"nine items wait for a node":   {func(s *state) { s.queue().items(9, 0) }, "capacity job", 2 * hour},
 		"ten items wait for a node":    {func(s *state) { s.queue().items(10, 0) }, "capacity job", 15 * minute},
+		"a few items of a group hang":  {func(s *state) { s.queue().items(3, 0).in("ann").start() }, "hung job ann", noAlarm},
 		"a hang holds up nothing":      {func(s *state) { s.queue().item(0).start() }, "hung job", noAlarm},
 		"a hang holds up a queue":      {func(s *state) { behind(s.queue(), "", 1).start() }, "hung job", 2 * hour},
 		"a retry holds up a queue":     {func(s *state) { behind(s.queue(), "", 1).retry(1, day) }, "blocked job", 2 * hour},
@@ -224,6 +242,11 @@ func TestStoppedByWorkThatStandsStill(t *testing.T) {
 			j.item(-second).in("ann").succeed(second)
 			behind(j, "ann", 2).start()
 		}, "hung job ann", 2 * hour},
+		"retention has removed the last success": {func(s *state) {
+			j := s.queue()
+			behind(j, "ann", 2).start()
+			j.state.LastSuccess = nanos(minute)
+		}, "hung job ann", noAlarm},
 		"the time counts from the last success": {func(s *state) {
 			j := s.queue()
 			j.item(0)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/store"
 )
 
 // A longList is a list of which each check costs as much as a hundred entries, so that a budget covers 400 checks.
@@ -127,5 +129,27 @@ func TestFloodHidesNoOtherKind(t *testing.T) {
 	s.now += second
 	if s.wantFor(only("last"), "paused last (warning), incomplete (warning)"); s.finder.floodAt != nanos(day) {
 		t.Error("a look with a small budget has dated the flood anew")
+	}
+}
+
+// Otherwise the finding would end when the looks go on through a long list.
+func TestEachTroubleIsRemembered(t *testing.T) {
+	for name, build := range map[string]func(*state){
+		"a failure":         func(s *state) { s.queue().item(0).fail(0) },
+		"a removed failure": func(s *state) { s.scheduled().run(0).fail(0); prune(s.jobs[0], 0) },
+		"a paused group":    func(s *state) { s.queue().pauseGroup("ann", 0, "support") },
+		"a half-done run":   func(s *state) { s.scheduled().run(0).save(&store.Checkpoint{}).endByUntil() },
+	} {
+		rule(t, name, func(s *state) {
+			build(s)
+			s.lookAt(day)
+			leads := 0
+			for _, mark := range s.finder.bookmarks {
+				leads += len(mark.troubled)
+			}
+			if leads != 1 {
+				s.t.Errorf("the bookmarks have %d troubles", leads)
+			}
+		})
 	}
 }

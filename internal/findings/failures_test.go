@@ -28,6 +28,20 @@ func TestFailedItems(t *testing.T) {
 		s.want(hour+2*minute, "failing job").began(minute).names(last).hasError("no row 2").
 			says("2 executions of job job failed, the last 2 minutes ago").advises("fix the cause, then")
 	})
+	rule(t, "the beginning moves on when the first failure is dismissed", func(s *state) {
+		j := s.queue()
+		first := j.item(0).fail(0)
+		j.item(minute).fail(0)
+		s.want(hour, "failing job").began(0)
+		s.change(func() { first.dismiss() })
+		s.want(hour, "failing job").began(minute)
+	})
+	rule(t, "a failure that had paused its group counts as one after the resume", func(s *state) {
+		j := s.queue()
+		j.item(0).in("ann").failAndPause()
+		clear(j.pauses)
+		s.wantChange(day, "failing job ann", "failing job ann (warning)")
+	})
 	rule(t, "different errors have several causes", func(s *state) {
 		j := s.queue()
 		j.item(0).failWith("timeout")
@@ -185,6 +199,17 @@ func TestFailedRuns(t *testing.T) {
 			s.want(hour, "failing job").began(0).says("The last run of job job failed 60 minutes ago").advises("chronos trigger job")
 		})
 	}
+	rule(t, "an earlier failure does not stand in for the removed last run", func(s *state) {
+		j := s.scheduled()
+		j.ran(hour, "F.")
+		j.state.Failures, j.state.LastEnd = 1, nanos(hour)
+		s.want(hour, "failing job").began(hour).advises("chronos trigger job")
+	})
+	rule(t, "a flood of newer failures does not hide it", func(s *state) {
+		s.scheduled().run(0).fail(0)
+		s.job("flood", &def{Handler: "flood"}).items(2*flood, second).fail(0)
+		s.want(minute, "failing flood (alarm), failing job")
+	})
 	rule(t, "a removed item does not", func(s *state) {
 		j := s.queue()
 		j.item(0).fail(0)

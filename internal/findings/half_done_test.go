@@ -54,6 +54,22 @@ func TestHalfDoneRuns(t *testing.T) {
 			s.want(hour, "")
 		})
 	}
+	rule(t, "so is a due time of a backfill", func(s *state) {
+		ended(s).add(store.Origin_ORIGIN_BACKFILL, 0).save(s.steps(charge)).endByUntil()
+		s.want(hour, dropped)
+	})
+	rule(t, "many canceled runs may hide further ones, but no other trouble", func(s *state) {
+		j := ended(s)
+		for i := range 6 {
+			j.run(seconds(i)).save(s.steps(charge)).endByUntil()
+		}
+		for i := range 4_000 {
+			j.run(-seconds(i+1)).end(store.Status_STATUS_CANCELED, 0)
+		}
+		if s.want(hour, dropped).says("At least 6 runs"); s.lookAt(hour).isCut {
+			s.t.Error("the other counts seem too low")
+		}
+	})
 	rule(t, "five have a finding each, and six have one together", func(s *state) {
 		j := s.queue()
 		add := func(at time.Duration) batch { return j.customer("ann").run(at).save(s.steps(charge)) }

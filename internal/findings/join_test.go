@@ -57,6 +57,20 @@ func TestFailuresOfManyJobs(t *testing.T) {
 		f := s.want(minute, "failing ann, failing zoe").advises("chronos redrive " + selection).advises("chronos dismiss " + selection)
 		f.check(f.Selection != nil && f.Selection.Kind == "h" && f.Selection.Job == "", "a selection of the kind", "h")
 	})
+	rule(t, "groups with another error stay apart", func(s *state) {
+		j := s.queue()
+		for _, group := range names {
+			j.item(0).in(group).failAndPause()
+		}
+		j.item(second).in("zoe").failAndPause()[0].Error = "no such mailbox"
+		s.want(minute, "blocked job ann, blocked job zoe").says("likewise 5 other groups")
+	})
+	rule(t, "the same error stays as it is", func(s *state) {
+		for i := range 12 {
+			s.job(fmt.Sprintf("job%02d", i), &def{}).item(0).failWith("the server is down")
+		}
+		s.want(minute, "failing job00 (alarm)").advises("--error 'the server is down'")
+	})
 	rule(t, "different errors have one finding, but no dismissal", func(s *state) {
 		for i, cause := range strings.Fields("blocked denied full refused spam unknown") {
 			s.job(fmt.Sprint("job", i), &def{}).item(0).failWith("cannot send: " + cause)

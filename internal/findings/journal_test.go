@@ -16,6 +16,7 @@ type logbook struct {
 	journal journal
 	node    Node
 	isFlood bool
+	look    *look // the last
 	lines   []string
 	args    []any // of the last line
 }
@@ -36,7 +37,8 @@ func newLogbook(t *testing.T) *logbook {
 func (b *logbook) want(at time.Duration, wanted string, found ...*Finding) {
 	b.t.Helper()
 	b.lines = nil
-	b.journal.update(&look{node: b.node, now: nanos(at), found: found, hasOverflowed: b.isFlood})
+	b.look = &look{node: b.node, now: nanos(at), found: found, hasOverflowed: b.isFlood}
+	b.journal.update(b.look)
 	if got := strings.Join(b.lines, " "); got != wanted {
 		b.t.Fatalf("at %v the log has %q, want %q", at, got, wanted)
 	}
@@ -150,7 +152,27 @@ func TestJournal(t *testing.T) {
 			all := slices.Concat(numbered(11, "paused a%d"), numbered(11, "paused b%d", listed))
 			b.want(0, tenAndMore+strings.Repeat(" lists", 10), all...)
 			b.want(hour, "", all...)
-			b.want(2*hour, "", all...)
+			if b.look.nextChange != 0 {
+				b.t.Error("the journal waits for the rest to calm down")
+			}
+		},
+		"a flood that has ended is news when it comes back": func(b *logbook) {
+			b.want(0, tenAndMore, numbered(11, "paused a%d")...)
+			b.want(minute, "")
+			b.want(2*minute, strings.ReplaceAll(tenAndMore, "warns", "ends"))
+			b.isFlood = true
+			b.want(3*minute, tenAndMore, numbered(11, "paused a%d")...)
+		},
+		"a flood of other jobs does not hide that one has a trouble": func(b *logbook) {
+			b.isFlood = true
+			b.want(0, "warns", hung)
+			b.want(minute, "warns", hung, finding("hung other"))
+		},
+		"only a finding about a node may end without a change of the state": func(b *logbook) {
+			b.want(0, "warns warns", finding("hung job", func(f *Finding) { f.Subject.Node = "a" }), finding("behind"))
+			if !b.journal.hasOpen() || b.journal.hasOpenAboutNode() {
+				b.t.Error("a finding about work counts as one about its node")
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) { test(newLogbook(t)) })

@@ -168,11 +168,13 @@ func TestResultsThatNoFollowerGot(t *testing.T) {
 	})
 }
 
+// usedUp adds the record of a new schedule that MaxRuns leaves without a run.
+func usedUp(r series) batch {
+	r.job.record.Definition.MaxRuns = 1
+	return r.run(0).end(store.Status_STATUS_DROPPED, store.Reason_REASON_MAX_RUNS).owe().set(func(x *store.Execution) { x.RunsBefore = 1 })
+}
+
 func TestSchedulesThatMaxRunsLeavesWithoutARun(t *testing.T) {
-	usedUp := func(r series) batch {
-		r.job.record.Definition.MaxRuns = 1
-		return r.run(0).end(store.Status_STATUS_DROPPED, store.Reason_REASON_MAX_RUNS).owe().set(func(x *store.Execution) { x.RunsBefore = 1 })
-	}
 	rule(t, "that of the job", func(s *state) {
 		x := usedUp(billing(s).series)
 		s.want(minute, "dropped job (warning)").says("1 new schedule without any run").

@@ -24,24 +24,64 @@ func troubledJobs(s *state) {
 	}
 }
 
+// read calls fn with a look that has applied no rule yet.
+func (s *state) read(fn func(*look)) {
+	s.must(s.view(func(r *store.Reader) error {
+		l := newLook(s.finder, s.node)
+		l.r = r
+		fn(l)
+		return l.err
+	}))
+}
+
+func (s *state) keys(of list, from string, most int) (all []string) {
+	s.must(of.each(from, func(key string, _ bool) bool {
+		all = append(all, key)
+		return len(all) < most
+	}))
+	return all
+}
+
+func TestListContinuesAfterAJobThatHasLeftIt(t *testing.T) {
+	for name, open := range map[string]func(*look) list{"paused groups": (*look).pausedGroups, "owed work": (*look).owedWork} {
+		rule(t, name, func(s *state) {
+			troubledJobs(s)
+			var before []string
+			s.read(func(l *look) { before = s.keys(open(l), "", 99) })
+			s.change(func() { s.jobs = s.jobs[1:] })
+			s.read(func(l *look) {
+				if rest := s.keys(open(l), before[1], 99); !slices.Equal(rest, before[2:]) {
+					s.t.Errorf("the rest is %q, want %q", rest, before[2:])
+				}
+			})
+		})
+	}
+}
+
+// The parts of a list that a look reads may overlap.
+func TestEntryThatALookMeetsTwiceCountsOnce(t *testing.T) {
+	s := newState(t)
+	s.queue().items(30, -2*day).fail(0)
+	s.read(func(l *look) {
+		for _, one := range slices.Concat(l.lists(), l.lists()) {
+			l.walk(one)
+		}
+		if n := l.jobs["job"].failed.count; n != 30 {
+			t.Errorf("%d failures count", n)
+		}
+	})
+}
+
 func TestEachListContinuesAtAnyKey(t *testing.T) {
 	for name, unindexed := range map[string]bool{"with the query index": false, "without it": true} {
 		rule(t, name, func(s *state) {
 			s.unindexed = unindexed
 			troubledJobs(s)
 			s.now = minute
-			s.must(s.view(func(r *store.Reader) error {
-				l := newLook(s.finder, s.node)
-				l.r = r
+			s.read(func(l *look) {
 				entries := 0
 				for _, one := range l.lists() {
-					keys := func(from string, most int) (all []string) {
-						s.must(one.each(from, func(key string, _ bool) bool {
-							all = append(all, key)
-							return len(all) < most
-						}))
-						return all
-					}
+					keys := func(from string, most int) []string { return s.keys(one, from, most) }
 					all := keys("", 99)
 					entries += len(all)
 					for i, key := range all {
@@ -56,8 +96,7 @@ func TestEachListContinuesAtAnyKey(t *testing.T) {
 				if entries < 30 {
 					s.t.Errorf("the lists have only %d entries", entries)
 				}
-				return l.err
-			}))
+			})
 		})
 	}
 }

@@ -21,7 +21,7 @@ func prune(j *jobState, through time.Duration) {
 	j.state.Pruned = &store.Pruned{Any: nanos(through), Failed: nanos(through)}
 }
 
-// flood is more executions than a look reads of one list.
+// flood is about as many executions as a look reads of one list.
 const flood = 3_000
 
 func TestLosingMuch(t *testing.T) {
@@ -63,16 +63,18 @@ func TestLosingMuch(t *testing.T) {
 			})
 		}
 	}
-	rule(t, "time alone does not end the alarm", func(s *state) {
+	rule(t, "time alone ends the alarm only after a week", func(s *state) {
 		lose(s.queue(), 0, 10, 1)
 		s.want(6*day, alarm)
+		s.want(8*day, listed)
 	})
 	rule(t, "items that never ran count, but not the job's other troubles", func(s *state) {
-		j := s.scheduled()
-		j.run(0).skip().owe()
+		j := s.queue()
+		j.add(store.Origin_ORIGIN_FOLLOW, 0).skip().owe()
 		j.items(10, 0).skip()
+		usedUp(j.customer("ann"))
 		lose(j, 0, 0, 1)
-		s.want(minute, "dropped job (alarm), dropped job (warning)").says("10 items")
+		s.want(minute, "dropped job (alarm), dropped job (warning), dropped job (warning)").says("10 items")
 	})
 	rule(t, "an old trouble is no part of the loss", func(s *state) {
 		j := s.queue()
@@ -150,6 +152,12 @@ func TestLosingMuchByRetries(t *testing.T) {
 			s.want(c.now, c.wanted)
 		})
 	}
+	rule(t, "so do attempts on their way to the timeout of their triggers", func(s *state) {
+		j := s.queue()
+		append(j.items(16, 0).fail(hour), j.items(5, 55*minute).start()...).set(func(x *store.Execution) { x.Timeout = int64(hour) })
+		j.items(84, hour).succeed(0)
+		s.want(hour, "failing job (alarm)")
+	})
 	rule(t, "they count at most at the rate of the failures", func(s *state) {
 		j := s.queue()
 		j.items(9, 0).retry(1, day)
@@ -196,6 +204,34 @@ func TestLossesOfAKind(t *testing.T) {
 			s.wantFor(only(id), wanted)
 		}
 	})
+	rule(t, "the week of a job that is weighed alone ends, too", func(s *state) {
+		s.job("other", &def{})
+		lose(s.queue(), 0, 10, 1)
+		s.want(6*day, "failing job (alarm)")
+		s.want(8*day, "failing job")
+	})
+	rule(t, "young retries share the alarm of older retries", func(s *state) {
+		for i := range 10 {
+			s.job(fmt.Sprint("job", i), &def{}).item(0).retry(2, second)
+		}
+		s.job("young", &def{}).item(10*minute).retry(3, second)
+		s.now = 20 * minute
+		s.wantFor(only("young"), "attempts-failing young (alarm)")
+	})
+	rule(t, "failures from before the kind's first counts lack their successes", func(s *state) {
+		j := s.queue()
+		lose(j, -day, 30, 300)
+		j.executions.each(func(x *executionState) { x.isUncounted = true })
+		s.want(0, "failing job")
+		s.change(func() { lose(j, 0, 1, 30) })
+		s.want(minute, "failing job")
+	})
+	rule(t, "the only job of a kind is weighed by all results, and not by its newest records", func(s *state) {
+		j := s.queue()
+		j.item(-minute).succeed(0)[0].likewise = 999
+		lose(j, 0, 20, 1)
+		s.want(minute, "failing job")
+	})
 	rule(t, "a backlog of newer records hides no loss", func(s *state) {
 		lose(s.job("busy", &def{}), 0, 0, 200)
 		j := s.queue()
@@ -227,6 +263,14 @@ func TestLossesThatRetentionHasRemoved(t *testing.T) {
 		lose(j, 30*second, 9, 81)
 		prune(j, second)
 		s.want(minute, "failing job")
+	})
+	rule(t, "removed failures have taken as long as the newest", func(s *state) {
+		j := s.queue()
+		j.items(30, -3*hour).retry(1, 2*hour).fail(0)
+		j.item(-2*hour).retry(1, 2*hour).fail(0)
+		lose(j, 90*minute, 0, 100)
+		prune(j, -hour)
+		s.want(2*hour, "failing job")
 	})
 	rule(t, "dismissed failures since then do not count", func(s *state) {
 		j := s.queue()
@@ -322,10 +366,29 @@ func TestFloodOfLosses(t *testing.T) {
 		healthy := s.job("healthy", &def{Handler: "healthy"})
 		healthy.items(50, -minute).fail(0).dismiss()
 		lose(healthy, -minute, 10, 90)
-		s.job("flood", &def{Handler: "flood"}).items(flood, 0).fail(0)
+		s.job("flood", &def{Handler: "flood"}).items(2*flood, 0).fail(0)
 		for _, j := range s.jobs[:2] { // the look meets only this failure of theirs
 			lose(j, second, 1, 1)
 		}
-		s.want(minute, "failing losing (alarm), failing flood (alarm), failing healthy")
+		s.want(minute, "failing flood (alarm), failing losing (alarm), failing healthy")
+		s.want(minute, "failing flood (alarm), failing losing (alarm), failing healthy") // this look reads another part
+	})
+	rule(t, "a flood of retries counts from the oldest, which a look does not meet", func(s *state) {
+		j := s.queue()
+		j.item(-5*minute).retry(1, hour)
+		j.items(3*flood, 0).retry(1, hour)
+		j.item(minute).succeed(0)[0].likewise = flood
+		s.want(10*minute-1, "")
+		clear(s.finder.bookmarks) // or the next look would reach the oldest
+		s.want(10*minute, "attempts-failing job (alarm)")
+	})
+	rule(t, "postponed executions are no part of a flood of retries", func(s *state) {
+		j := s.queue()
+		for range flood {
+			j.item(0).retry(2, minute)
+			j.item(0).lose(1, 0).postpone(1, hour)
+		}
+		j.item(5 * minute).succeed(0)[0].likewise = 6 * flood
+		s.want(20*minute, "")
 	})
 }

@@ -87,6 +87,11 @@ func TestMembers(t *testing.T) {
 			f.check(f.Subject.Node == c.about, "the node", c.about)
 		})
 	}
+	rule(t, "a stopped scheduler has no other finding, from the first look on", func(s *state) {
+		s.node.Err, s.node.NoLeader = errors.New("the disk is gone"), true
+		s.want(0, "scheduler-error (alarm)").says("the disk is gone")
+		s.want(hour, "scheduler-error (alarm)").began(0)
+	})
 	rule(t, "without a leader, the advice depends on the cause", func(s *state) {
 		s.node.NoLeader = true
 		s.want(0, "no-leader (alarm)").advises("chronos recover")

@@ -52,6 +52,15 @@ func TestSlower(t *testing.T) {
 			took(j, -2*day, 5, second)
 			took(j, 0, 5, 3*second)
 		}, false},
+		"a young kind is measured by its hours once it has four": {func(j *jobState) {
+			for i := range 4 {
+				took(j, time.Duration(i-9)*hour, 5, second)
+			}
+			for i := range 20 {
+				took(j, -30*minute-time.Duration(i)*minute, 5, 3*second)
+			}
+			took(j, 0, 5, 3*second)
+		}, true},
 		"the kind has no job any more": {func(j *jobState) { took(j, -hour, 5, second); took(j, 0, 5, 3*second); j.record.Deleted = true }, false},
 	} {
 		rule(t, name, func(s *state) {

@@ -71,10 +71,12 @@ func TestFailuresThatComeBack(t *testing.T) {
 		wanted string
 	}{
 		"a follower has it":           {&def{Follow: &store.Follow{Job: "other"}}, store.Origin_ORIGIN_FOLLOW, "failing job"},
+		"a follower with Parallel":    {&def{Follow: &store.Follow{Job: "other"}, Parallel: 2}, store.Origin_ORIGIN_FOLLOW, "failing job"},
 		"runs by hand do not have it": {&def{Schedule: "@yearly"}, store.Origin_ORIGIN_TRIGGER, ""},
 	} {
 		rule(t, name, func(s *state) {
 			j := s.job("job", c.def)
+			j.run(-day).succeed(0) // of an earlier schedule
 			for _, at := range []time.Duration{-3 * hour, -hour} {
 				j.add(c.origin, at).fail(0)
 				j.add(c.origin, at+hour).succeed(0)

@@ -89,6 +89,10 @@ func TestOutageBehindRetries(t *testing.T) {
 			j.items(10, 0).retry(2, 10*second)
 			j.items(100, 5*second).succeed(0)
 		}, "attempts-failing job"},
+		"attempts before a success do not count": {func(j *jobState) {
+			j.items(10, -10*minute).retry(1, hour)
+			j.item(-9 * minute).succeed(0)
+		}, ""},
 		"half of the attempts fail": {func(j *jobState) { j.items(10, 0).retry(1, hour); j.items(10, second).succeed(0) }, ""},
 		"most attempts fail":        {func(j *jobState) { j.items(10, 0).retry(1, hour); j.items(9, second).succeed(0) }, "attempts-failing job"},
 		"most of a few fail": {func(j *jobState) {

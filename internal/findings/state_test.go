@@ -293,11 +293,12 @@ func (r series) ran(period time.Duration, letters string) (last batch) {
 
 type executionState struct {
 	*store.Execution
-	job        *jobState
-	key        string
-	next       int64 // when its next attempt starts
-	checkpoint *store.Checkpoint
-	likewise   uint64 // further executions with the same end, which only the activity of the kind has
+	job         *jobState
+	key         string
+	next        int64 // when its next attempt starts
+	checkpoint  *store.Checkpoint
+	isUncounted bool   // it has ended before its job got its kind
+	likewise    uint64 // further executions with the same end, which only the activity of the kind has
 }
 
 // A batch has executions with the same story. Each method continues that story.

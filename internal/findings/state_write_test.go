@@ -113,6 +113,9 @@ func activityOf(all batch, res store.Resolution) map[int64]*store.Activity {
 	}
 	backlogChanges := map[int64]int{}
 	for _, x := range all {
+		if x.isUncounted {
+			continue
+		}
 		for i, attempt := range x.History {
 			a := periodOf(attempt.Ended)
 			store.Observe(a.Run, attempt.Ended-attempt.Started)
@@ -181,10 +184,12 @@ func (s *state) writeJob(tx *store.Tx, j *jobState) {
 	}
 	proto.Merge(st, j.state)
 	s.must(tx.PutSchedule(j.id, st))
-	s.must(tx.PutJob(j.id, j.record))
-	if j.record.Deleted {
-		s.must(tx.PutVersion(j.id, j.record.Version-1, &store.Version{Generation: 1, Definition: j.record.Definition}))
+	record := proto.CloneOf(j.record)
+	if record.Deleted {
+		s.must(tx.PutVersion(j.id, record.Version, &store.Version{Generation: 1, Definition: record.Definition}))
+		record.Version, record.Definition = record.Version+1, nil
 	}
+	s.must(tx.PutJob(j.id, record))
 	for id, g := range groups {
 		s.must(tx.PutGroup(id, g))
 	}

@@ -99,6 +99,14 @@ func TestVerdictIsShort(t *testing.T) {
 	}
 }
 
+func TestVerdictForgetsTheJobsOfAnEarlierOne(t *testing.T) {
+	holder := finding("hung holder", func(f *Finding) { f.heldKey = "key" })
+	verdict([]*Finding{holder, finding("concurrency-key hidden", func(f *Finding) { f.shared = "key" })}, false)
+	if text := verdict([]*Finding{holder}, false)[0].Text; strings.Contains(text, "hidden") {
+		t.Errorf("the text is %q", text)
+	}
+}
+
 func TestFilterComesBeforeTheVerdict(t *testing.T) {
 	rule(t, "a cause in a hidden job conceals no effect, and names no hidden job", func(s *state) {
 		s.job("holder", &def{ConcurrencyKey: "key"}).item(0).start()
@@ -106,6 +114,12 @@ func TestFilterComesBeforeTheVerdict(t *testing.T) {
 		s.want(hour, "hung holder").says("job job waits for its concurrency key")
 		s.wantFor(only("job"), "concurrency-key job")
 		s.wantFor(only("holder"), "hung holder").omits("waits for")
+	})
+	rule(t, "a job that waits for its own key is not named twice", func(s *state) {
+		j := s.job("job", &def{ConcurrencyKey: "key"})
+		j.item(0).start()
+		j.item(0).wait(store.Wait_WAIT_KEY)
+		s.want(hour, "hung job").omits("waits for")
 	})
 	rule(t, "everybody sees the findings about nodes", func(s *state) {
 		s.queue().item(0).fail(0)

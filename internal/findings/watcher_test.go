@@ -150,3 +150,12 @@ func TestNotableChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestLookSeesTheChangesBeforeIt(t *testing.T) {
+	w := NewWatcher(newState(t).finder, nil, false)
+	w.LookSoon()
+	w.Observe(&raftfsm.Effects{})
+	if wait := w.lookOnce(); wait != never || len(w.notable)+len(w.routine) > 0 {
+		t.Errorf("the next look is after %v, or after %d changes", wait, len(w.notable)+len(w.routine))
+	}
+}
