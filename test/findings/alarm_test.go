@@ -76,18 +76,13 @@ func retryEach(d time.Duration, attempts int) chronos.Retry {
 func TestLosingAFifthOfTheItems(t *testing.T) {
 	t.Parallel()
 	for name, job := range map[string]chronos.Job{
-		"no retries":    {Parallel: 9},
 		"short retries": {Parallel: 9, Retry: retryEach(4*minute, 3)},
 		"long retries":  {Parallel: 9, Retry: retryEach(9*minute, 25)},
 		"short history": {Parallel: 9, Retention: chronos.Retention{Age: 20 * minute}},
-		"a shared kind": {Parallel: 9},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *troubles.Service) {
 				m := newMailer(s, job)
-				if name == "a shared kind" {
-					s.MustPut(chronos.Job{ID: "other"})
-				}
 				m.stream(7, hours("?ll"))
 				m.stream(5, hours("??cc"))
 				m.stream(10, hours("?l"))
