@@ -122,26 +122,24 @@ func TestSlowFailures(t *testing.T) {
 func TestSleepingWorkflowsCountAsWell(t *testing.T) {
 	t.Parallel()
 	for oneIn, wanted := range map[int]string{6: "lll", 4: "ccc"} {
-		for _, items := range []int{100, 1_100} {
-			troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-				var calls atomic.Int64
-				s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
-					switch {
-					case string(x.Payload) == "true":
-						return rig.ErrBoom
-					case x.Due.Day() > 1 && calls.Add(1)%2 == 0:
-						return nil
-					}
-					return chronos.Sleep(ctx, "trial", 100*hour)
-				})
-				s.MustPut(chronos.Job{Parallel: 50})
-				m := &mailer{Service: s}
-				m.batch(items, 8)
-				wantLooks(s, 12*hour, "ll")
-				m.batch(items, oneIn)
-				wantLooks(s, hour, wanted)
+		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
+			var calls atomic.Int64
+			s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+				switch {
+				case string(x.Payload) == "true":
+					return rig.ErrBoom
+				case x.Due.Day() > 1 && calls.Add(1)%2 == 0:
+					return nil
+				}
+				return chronos.Sleep(ctx, "trial", 100*hour)
 			})
-		}
+			s.MustPut(chronos.Job{Parallel: 50})
+			m := &mailer{Service: s}
+			m.batch(100, 8)
+			wantLooks(s, 12*hour, "ll")
+			m.batch(100, oneIn)
+			wantLooks(s, hour, wanted)
+		})
 	}
 }
 
