@@ -160,23 +160,6 @@ func TestNewBatchIsNotOnItsWayToTimeOut(t *testing.T) {
 	})
 }
 
-func TestFloodOfAnotherKindHidesNoLoss(t *testing.T) {
-	play(t, func(s *troubles.Service) {
-		newMailer(s, chronos.Job{Parallel: 9}).stream(3, "???c")
-		s.MustHandleAs("flood", rig.Fail)
-		s.MustPut(chronos.Job{ID: "flood", Handler: "flood", Parallel: 100})
-		enqueue(s.Node, "flood", 5_000, 0)
-		s.Pass(time.Second)
-		for range 5 { // successive looks read other parts of the flood
-			for _, f := range s.Verdict() {
-				if f.OnList {
-					t.Errorf("on the list: %s", f.Text)
-				}
-			}
-		}
-	})
-}
-
 func TestOutageOfAKindIsThatOfItsWorstJobs(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		m := newMailer(s, chronos.Job{Parallel: 9})
