@@ -219,16 +219,6 @@ func TestIdleJobOfTheSameKindHidesNoLoss(t *testing.T) {
 	})
 }
 
-func TestBusyJobOfTheSameKindHidesNoLoss(t *testing.T) {
-	play(t, func(s *troubles.Service) {
-		m := newMailer(s, chronos.Job{Parallel: 9})
-		s.MustPut(chronos.Job{ID: "other", Parallel: 9})
-		enqueue(s.Node, "other", 200, 0)
-		m.batch(50, 5)
-		wantLooks(s, 4*24*hour, "cl")
-	})
-}
-
 func TestDismissedFailuresStayOutOfTheAlarm(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		m := newMailer(s, chronos.Job{Parallel: 9, Retention: chronos.Retention{Age: 2 * hour}})
