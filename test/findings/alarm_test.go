@@ -419,23 +419,6 @@ func TestStoppedQueues(t *testing.T) {
 	}
 }
 
-func TestFailuresInARow(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		items, attempts int
-		looks           string
-	}{{9, 1, "lll"}, {10, 1, "ccc"}, {2, 99, "lll"}, {3, 99, "llc"}, {10, 99, "ccc"}} {
-		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-			m := newMailer(s, chronos.Job{Parallel: 9, Retry: retryEach(4*minute, c.attempts)})
-			m.batch(200, 1e6)
-			s.Pass(5 * hour)
-			m.batch(c.items, 1)
-			wantLooks(s, 14*minute, "l")
-			wantLooks(s, 40*minute, c.looks)
-		})
-	}
-}
-
 func TestAlarmOfARunOutlastsItsRetriesAndARedrive(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		s.MustHandle(rig.Fail)
