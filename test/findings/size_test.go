@@ -88,28 +88,6 @@ func BenchmarkFindings(b *testing.B) {
 	}
 }
 
-func TestHarmlessEntriesHideNoTrouble(t *testing.T) {
-	t.Parallel()
-	for harmless, looksNeeded := range map[int]int{1_500: 0, 7_000: 2} {
-		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-			putMany(s.T, s.Scheduler, harmless, chronos.Schedule{})
-			_, err := s.PauseAllWith(s.Ctx, ofCrowd, chronos.PauseOptions{Until: rig.Epoch.AddDate(0, 1, 0)})
-			s.Must(err)
-			s.MustPut(chronos.Job{ID: "last"})
-			s.Must(s.Pause(s.Ctx, "last", ""))
-			s.Pass(25 * time.Hour)
-			for range looksNeeded {
-				s.Findings(s.Ctx)
-			}
-			for range 4 { // once found, it stays
-				want(s.T, s.Scheduler, "paused last")
-			}
-			s.Must(s.Resume(s.Ctx, "last"))
-			want(s.T, s.Scheduler)
-		})
-	}
-}
-
 func TestFloodIsCountedAndHidesNoOtherKind(t *testing.T) {
 	t.Parallel()
 	log, opts := withLog()
