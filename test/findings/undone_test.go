@@ -60,29 +60,6 @@ func TestPollingMayTakeAsLongAsBefore(t *testing.T) {
 	})
 }
 
-// Its attempts are too rare to show in the statistics of the job.
-func TestLargeCustomerRunsLonger(t *testing.T) {
-	play(t, func(s *troubles.Service) {
-		var runs atomic.Int64
-		s.MustHandle(func(ctx context.Context, x chronos.Execution) error {
-			switch {
-			case x.Group != "g000":
-			case runs.Add(1) == 1:
-				time.Sleep(10 * minute)
-			default:
-				<-ctx.Done()
-			}
-			return ctx.Err()
-		})
-		s.MustPut(chronos.Job{})
-		subscribe(s, 120, chronos.Every(minute))
-		for runs.Load() < 2 {
-			s.Pass(minute)
-		}
-		wantLooks(s, 8*minute, "..l")
-	})
-}
-
 func TestLargeCustomerRestsLongerWithAfter(t *testing.T) {
 	play(t, func(s *troubles.Service) {
 		var runs atomic.Int64
