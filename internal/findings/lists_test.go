@@ -58,6 +58,40 @@ func TestListContinuesAfterAJobThatHasLeftIt(t *testing.T) {
 	}
 }
 
+// A bookmark may lead to an entry that is gone.
+func TestRememberedEntryMayBeGone(t *testing.T) {
+	for name, remove := range map[string]func(*state){
+		"its job": func(s *state) { s.jobs = nil },
+		"its record": func(s *state) {
+			for _, j := range s.jobs {
+				j.executions, j.pauses = nil, nil
+			}
+		},
+	} {
+		rule(t, name, func(s *state) {
+			troubledJobs(s)
+			keys := map[string][]string{}
+			s.read(func(l *look) {
+				for _, one := range l.lists() {
+					keys[one.name] = s.keys(one, "", 99)
+				}
+			})
+			s.change(func() { remove(s) })
+			s.now = 2 * day
+			s.read(func(l *look) {
+				for _, one := range append(l.lists(), l.groups()) {
+					for _, key := range keys[one.name] {
+						one.check(key)
+					}
+				}
+				if len(l.leads) > 0 {
+					s.t.Errorf("the look has troubles of %v", l.leads)
+				}
+			})
+		})
+	}
+}
+
 // The parts of a list that a look reads may overlap.
 func TestEntryThatALookMeetsTwiceCountsOnce(t *testing.T) {
 	s := newState(t)

@@ -77,6 +77,16 @@ func TestWaitForASlot(t *testing.T) {
 		j.changed(hour+minute, store.Changed_CHANGED_PUT)
 		s.wantFrom(hour+2*minute, "capacity job")
 	})
+	rule(t, "a look reads only the newest changes of a job", func(s *state) {
+		j := s.queue()
+		j.item(0)
+		j.changed(hour, store.Changed_CHANGED_RESUMED)
+		for range neighborsRead {
+			j.changed(hour, store.Changed_CHANGED_PUT)
+		}
+		damage(j.changes[0])
+		s.want(hour+10*minute, "capacity job")
+	})
 	for left, wanted := range map[int]string{40: "", 80: "capacity job"} {
 		rule(t, fmt.Sprintf("a backlog of %d shrinks by ten a minute", left), func(s *state) {
 			j := s.queue()
