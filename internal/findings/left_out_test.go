@@ -33,6 +33,10 @@ func TestItemsThatNeverRan(t *testing.T) {
 		s.queue().item(0).miss(store.Reason_REASON_DEADLINE)
 		s.want(minute, "dropped job (warning)").says("1 item after Job.StartDeadline").omits("Parallel")
 	})
+	rule(t, "the index cannot tell the origin of one that was moved to another time", func(s *state) {
+		s.queue().item(0).skip()[0].Due -= int64(hour)
+		s.want(minute, "dropped job (warning)")
+	})
 	rule(t, "the program has chosen to skip them", func(s *state) {
 		s.job("job", &def{HasTriggerOverlap: true}).item(0).skip()
 		s.want(minute, "")

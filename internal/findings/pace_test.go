@@ -83,6 +83,14 @@ func TestSlower(t *testing.T) {
 		}
 		s.want(day+minute, "")
 	})
+	rule(t, "a measure of too few attempts is not kept", func(s *state) {
+		j := s.queue()
+		took(j, -2*day, 4, second)
+		took(j, 0, 5, 3*second)
+		s.want(0, "")
+		s.change(func() { took(j, -2*day, 1, second) })
+		s.want(0, "slower job")
+	})
 	for name, c := range map[string]struct {
 		earlier time.Duration
 		wanted  string

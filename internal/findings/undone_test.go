@@ -112,10 +112,13 @@ func TestOverload(t *testing.T) {
 		"ten runs have had no turn":        {strings.Repeat("m.", 10), "overloaded job (alarm)", false},
 		"beside a busy job of the kind":    {strings.Repeat("m.", 10), "overloaded job (alarm)", true},
 		"nine runs have had no turn":       {strings.Repeat("m.", 9), "overloaded job", false},
+		"nine beside a busy job":           {strings.Repeat("m.", 9), "overloaded job", true},
 		"slow runs alone are no such loss": {strings.Repeat("s.", 10), "overloaded job", false},
 	} {
 		rule(t, name, func(s *state) {
-			s.scheduled().ran(minute, c.runs)
+			j := s.scheduled()
+			j.ran(minute, c.runs)
+			j.item(-5*minute).end(store.Status_STATUS_CANCELED, 0) // no loss
 			if c.sharesKind {
 				s.job("other", &def{}).items(100, 0).succeed(0)
 			}
