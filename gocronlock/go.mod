@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/gocronlock
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270105102438-722545a222ce
+	github.com/chronos-go/chronos v0.0.0-20270105124020-0f6cb5c9fb43
 	github.com/go-co-op/gocron/v2 v2.23.2
 )
 
