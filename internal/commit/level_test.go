@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 )

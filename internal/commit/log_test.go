@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/base/pipenet"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
 	"github.com/chronos-go/chronos/internal/testutil/testquick"
