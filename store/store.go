@@ -363,6 +363,9 @@ func (s *Store) openState(name string) error {
 	if err := badgerfile.RemoveUnused(dir); err != nil {
 		return damage.Classify(err)
 	}
+	if err := badgerfile.RemoveFlushedLogs(dir); err != nil {
+		return damage.Classify(err)
+	}
 	if s.gen, err = s.startGeneration(name, dir, options); err != nil {
 		return err
 	}

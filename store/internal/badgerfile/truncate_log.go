@@ -8,6 +8,9 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"slices"
+
+	"github.com/dgraph-io/badger/v4/y"
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -33,7 +36,7 @@ func truncateLog(path string) error {
 	if err != nil {
 		return err
 	}
-	end, err := logEnd(f, info.Size())
+	end, _, err := readLog(f, info.Size())
 	// A kill can leave an entry in the system's cache alone. It must be durable before value files go because of it.
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
@@ -44,26 +47,27 @@ func truncateLog(path string) error {
 	return os.Truncate(path, end)
 }
 
-// logEnd returns where the last complete entry ends.
-func logEnd(r io.Reader, size int64) (int64, error) {
+// readLog returns where the last complete entry ends, and the version of that entry. The version is 0 in an empty log.
+func readLog(r io.Reader, size int64) (end int64, version uint64, err error) {
 	in := &logReader{r: bufio.NewReaderSize(r, 1<<16), sum: crc32.New(codec.Castagnoli)}
 	var header [logHeader]byte
 	if _, err := io.ReadFull(in.r, header[:]); err != nil {
-		return size, nil //nolint:nilerr // shorter than a header: Badger takes it for empty
+		return size, 0, nil //nolint:nilerr // shorter than a header: Badger takes it for empty
 	}
 	if encryptionKey := binary.BigEndian.Uint64(header[:]); encryptionKey != 0 { // Badger would fail, and leave goroutines behind
-		return 0, errors.New("the header of a log names an encryption key")
+		return 0, 0, errors.New("the header of a log names an encryption key")
 	}
-	end := int64(logHeader)
+	end = logHeader
 	for {
 		n, err := in.readEntry(size - end)
 		if errors.Is(err, errLogEnd) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return end, nil
+			return end, version, nil
 		}
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		end += n
+		version = y.ParseTs(in.key)
 	}
 }
 
@@ -72,6 +76,7 @@ type logReader struct {
 	r   *bufio.Reader
 	sum hash.Hash32
 	n   int64
+	key []byte // of the current entry; it ends with the version
 }
 
 // ReadByte reads one byte, and adds it to the size and the checksum of the current entry.
@@ -110,7 +115,11 @@ func (l *logReader) readEntry(limit int64) (int64, error) {
 	if !possible || size > limit {
 		return 0, errLogEnd
 	}
-	if _, err := io.CopyN(l.sum, l.r, int64(klen+vlen)); err != nil {
+	l.key = slices.Grow(l.key[:0], int(klen))[:klen]
+	if _, err := io.ReadFull(io.TeeReader(l.r, l.sum), l.key); err != nil {
+		return 0, err
+	}
+	if _, err := io.CopyN(l.sum, l.r, int64(vlen)); err != nil {
 		return 0, err
 	}
 	var crc [4]byte
