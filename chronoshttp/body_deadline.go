@@ -23,25 +23,24 @@ func (c *call) serverTimeouts() (read, write time.Duration) {
 	return server.ReadTimeout, server.WriteTimeout
 }
 
-// suspendWriteTimeout keeps a wait from using up the server's WriteTimeout, or the request would take effect and lose its
-// answer. On a server without one, it does nothing, because resume would add a deadline. It also does nothing for a short
-// wait, because resume would replace a longer deadline of a middleware.
-func (c *call) suspendWriteTimeout() (resume func()) {
+// outsideWriteTimeout keeps a wait from using up the server's WriteTimeout, or the request would take effect and lose its
+// answer. It lifts the deadline until resume is called. It leaves a server without one alone, because resume would add a
+// deadline. It also does nothing for a short wait, because resume would replace a longer deadline of a middleware.
+func (c *call) outsideWriteTimeout(wait func() error) (resume func(), err error) {
 	_, timeout := c.serverTimeouts()
 	if timeout <= 0 {
-		return func() {}
+		return func() {}, wait()
 	}
-	suspended := make(chan func(), 1)
-	long := time.AfterFunc(longWait(timeout), func() { suspended <- c.suspendWriteDeadline() })
-	return func() {
-		if !long.Stop() {
-			resume := <-suspended
-			resume()
-		}
+	lifted := make(chan func(), 1)
+	long := time.AfterFunc(longWait(timeout), func() { lifted <- c.suspendWriteDeadline() })
+	err = wait()
+	if long.Stop() {
+		return func() {}, err
 	}
+	return <-lifted, err
 }
 
-// longWait returns the wait from which on a request would miss that part of a server's timeout.
+// longWait returns the shortest wait that takes a noticeable part of a server's timeout.
 func longWait(timeout time.Duration) time.Duration {
 	if timeout <= 0 {
 		return shortWait

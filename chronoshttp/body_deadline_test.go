@@ -302,3 +302,17 @@ func (r *rig) holdTurnsFor(d time.Duration) (wait func()) {
 	}
 	return holders.Wait
 }
+
+func TestSlowUploadAfterAShortWaitLeavesTheWriteDeadline(t *testing.T) {
+	withJob(t, func(t *testing.T, r *rig) {
+		defer r.holdTurnsFor(time.Millisecond)()
+		ctx := context.WithValue(t.Context(), http.ServerContextKey, &http.Server{WriteTimeout: 10 * time.Second})
+		req := httptest.NewRequestWithContext(ctx, "PUT", base+"/jobs/b", slowReader{padded("?", megabyte), time.Second})
+		req.ContentLength = megabyte
+		var given []time.Duration
+		r.h.ServeHTTP(writeWatcher{wrappedWriter{timedWriter{httptest.NewRecorder()}}, &given}, req)
+		if len(given) > 0 {
+			t.Errorf("the deadlines gave %v", given)
+		}
+	})
+}

@@ -109,8 +109,9 @@ func (c *call) receiveOverHTTP1(in *incoming) error {
 		return c.acceptReceived(in)
 	}
 	if !c.takeFreeTurn() {
-		defer c.suspendWriteTimeout()()
-		if err := c.awaitTurnUnread(in); err != nil {
+		resume, err := c.outsideWriteTimeout(func() error { return c.awaitTurnUnread(in) })
+		defer resume() // after the upload, which a middleware may have allowed more time
+		if err != nil {
 			return err
 		}
 	}
@@ -178,8 +179,9 @@ func (c *call) acceptReceived(in *incoming) error {
 	if in.size <= largeBody || c.endTurn != nil || c.takeFreeTurn() {
 		return nil
 	}
-	defer c.suspendWriteTimeout()()
-	return c.awaitTurn()
+	resume, err := c.outsideWriteTimeout(c.awaitTurn)
+	resume()
+	return err
 }
 
 // refuseFailed returns an error unless the whole body has arrived.
