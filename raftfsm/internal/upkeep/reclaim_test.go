@@ -161,19 +161,20 @@ func TestStepThatFreesNothingIsRepeatedOnlyAfterAChange(t *testing.T) {
 		f.commit(t, func(tx *store.Tx) error { return tx.PutPayload("job", "item", data) })
 		f.fillWithLog(t)
 		must(t, f.rewriter.ShortenLog(t.Context())) // this frees the unused pages of the file
-		for name, c := range map[string]struct {
+		for _, c := range []struct {
+			name      string
 			meanwhile func()
 			steps     int64
 		}{
-			"no change":         {nil, 1},
-			"the state shrinks": {func() { f.commit(t, func(tx *store.Tx) error { return tx.DeletePayload("job", "item") }) }, 2},
+			{"no change", nil, 1},
+			{"the state shrinks", func() { f.commit(t, func(tx *store.Tx) error { return tx.DeletePayload("job", "item") }) }, 2},
 		} {
 			f.files.Leave(1100 << 10)
 			f.snapshots.Store(0)
 			f.meanwhile = c.meanwhile
 			ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			if err := f.reclaimOnTightDisk(ctx); !errors.Is(err, errNothingFreed) || f.snapshots.Load() != c.steps {
-				t.Errorf("%s: after %d steps: %v", name, f.snapshots.Load(), err)
+				t.Errorf("%s: after %d steps: %v", c.name, f.snapshots.Load(), err)
 			}
 			stop()
 		}
