@@ -153,8 +153,8 @@ func (n *Node) preVote(term uint64, until time.Time) (wouldWin bool, err error) 
 	return needed == 0, nil
 }
 
-// askForPreVote passes on the answer of a voter, if there is one. A late answer may only mean that the voter was down.
-// If a second one is late, too, the voter waits for a processor, and elections must allow for that.
+// askForPreVote sends a voter's reply to answers, if there is one. One slow reply may only mean that the voter was down, so
+// it asks again. A second slow reply means that the voter is short of CPU, and that delay lengthens the election timeout.
 func (n *Node) askForPreVote(id raft.ServerID, req *raft.RequestPreVoteRequest, answers chan<- raft.RequestPreVoteResponse) {
 	var answer raft.RequestPreVoteResponse
 	ask := func() (took time.Duration, err error) {

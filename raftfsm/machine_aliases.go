@@ -84,8 +84,8 @@ func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool
 // NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
 const NoPreviousSuccess = machine.NoPreviousSuccess
 
-// StandInSuccess returns the key of the success that an execution gets as its previous one if retention has
-// removed those that were due before it, "" for none.
+// StandInSuccess returns the key to use as an execution's previous success when retention has removed the real one. That
+// is the key of the newest success, or "" if none applies.
 func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) string {
 	return machine.StandInSuccess(st, origin, boundNode)
 }
@@ -164,7 +164,7 @@ func IsStranded(sessions map[string]*store.Session, def *store.Definition, bound
 // WaitsWithSlot reports whether an execution keeps a slot while it waits for a node or for a retry.
 func WaitsWithSlot(x *store.Execution) bool { return machine.WaitsWithSlot(x) }
 
-// QueuedAfter reports whether an execution has its place in a queue by a time after limit.
+// QueuedAfter reports whether the time that orders a waiting execution in its queue is later than limit.
 func QueuedAfter(x *store.Execution, limit int64) bool { return machine.QueuedAfter(x, limit) }
 
 // HeldNote is the note of a pause that a restore has begun.

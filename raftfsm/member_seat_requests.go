@@ -135,7 +135,7 @@ func unlessDone(f link.Frame) error {
 	return nil
 }
 
-// announcement is a request that a leader has granted.
+// announcement is this node's last granted request to store its traits and zone in Raft's configuration.
 type announcement struct {
 	request seatRequest
 	term    uint64

@@ -38,7 +38,8 @@ func (c *Cluster) absentAfter() time.Duration { return c.lease() * 3 / 10 }
 func (c *Cluster) deadAfter() time.Duration   { return c.lease() * 2 }
 func (c *Cluster) stableAfter() time.Duration { return c.lease() * 4 / 10 }
 
-// seatKeeper is what a node remembers about its own seat and, while it leads, about those of the others.
+// seatKeeper is what a node remembers about its own seat and, while it leads, about those of the others. A seat is a
+// member's entry in Raft's configuration.
 type seatKeeper struct {
 	wake       chan struct{}             // makes keepSeats check at once
 	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
@@ -157,7 +158,7 @@ func (n *Node) keepSeats() {
 	}
 }
 
-// adjustSeats takes all steps that votes.Next asks for. The caller holds the lock of the seats.
+// adjustSeats makes the changes to Raft's configuration that votes.Next asks for. Call it only through changeSeats.
 func (n *Node) adjustSeats() error {
 	c := n.cfg.Cluster
 	hasTraitsOrZone := func(s raft.Server) bool {

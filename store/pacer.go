@@ -41,7 +41,8 @@ const callsOfACommit = 4
 // spareCommit keeps the next commit from yielding, which would take long in a busy program. It spares only as many calls
 // as the commit makes, or a compaction would not yield while the commit waits for the disk.
 //
-// A collection that is due comes first, because Badger makes these calls under locks that reads need.
+// A collection that is due comes first, because Badger makes these calls under locks that reads need. The calls do not
+// tell who makes them, so if a compaction uses up a spared one, the commit may still yield or collect once.
 func (p *pacer) spareCommit() {
 	p.collect()
 	p.spared.Store(callsOfACommit)

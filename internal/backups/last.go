@@ -107,7 +107,7 @@ func (k *Keeper) isWorthAnotherTry(err error, alone bool) bool {
 	return !alone || !k.HasAll() // a node of a cluster can have more in its log than HasAll compares
 }
 
-// errMayBeBehind means that another node of the cluster may have written a backup that this node's backup must not outrank.
+// errMayBeBehind means that another node may have written a newer backup, so this node must not write one that sorts after it.
 var errMayBeBehind = errors.New("may be newer")
 
 // newestHas reports whether the newest backup comes from this cluster, and includes the log up to applied.
