@@ -37,22 +37,23 @@ base
 	for name, c := range map[string]struct {
 		from, to string // an import to add
 		remove   string
-		want     []string
+		want     string // the only fault, without its advice
 	}{
 		"downward":        {from: "a", to: "b/x/y/deep"},
 		"within a part":   {from: "b/part", to: "b"},
-		"upward":          {from: "base/heap", to: "b/part", want: []string{"base/heap imports b/part, which comes earlier"}},
-		"on one line":     {from: "b", to: "a", want: []string{"b imports a, which comes earlier"}},
-		"a new package":   {from: "b/new", to: "b", want: []string{"the tree lacks b/new"}},
-		"a stale package": {remove: "b/part", want: []string{"b/part has no package"}},
+		"upward":          {from: "base/heap", to: "b/part", want: "base/heap imports b/part, which comes earlier"},
+		"on one line":     {from: "b", to: "a", want: "b imports a, which comes earlier"},
+		"a new package":   {from: "b/new", to: "b", want: "the tree lacks b/new"},
+		"a stale package": {remove: "b/part", want: "b/part has no package"},
 	} {
 		imports := map[string][]string{"programs/one": {"a"}, "a": nil, "b": nil, "b/part": nil, "b/x/y": nil, "b/x/y/deep": nil, "base/heap": nil}
 		if c.from != "" {
 			imports[c.from] = []string{c.to}
 		}
 		delete(imports, c.remove)
-		if got := faultsOfTree(tree, imports); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		faults := faultsOfTree(tree, imports)
+		if got, _, _ := strings.Cut(strings.Join(faults, "\n"), ";"); got != c.want || len(faults) > 1 {
+			t.Errorf("%s: got %q, want %q", name, faults, c.want)
 		}
 	}
 }
@@ -125,7 +126,7 @@ func faultsOfTree(tree string, imports map[string][]string) []string {
 		if i := slices.IndexFunc(entries, func(e treeEntry) bool { return e.names(folder) }); i >= 0 {
 			parts[folder] = entries[i].part
 		} else {
-			faults = append(faults, "the tree lacks "+folder)
+			faults = append(faults, "the tree lacks "+folder+"; add it below the part that it serves")
 		}
 	}
 	for _, e := range entries {
@@ -137,7 +138,7 @@ func faultsOfTree(tree string, imports map[string][]string) []string {
 	for _, folder := range folders {
 		for _, imported := range imports[folder] {
 			if part, named := parts[imported]; named && part < parts[folder] {
-				faults = append(faults, fmt.Sprintf("%s imports %s, which comes earlier", folder, imported))
+				faults = append(faults, fmt.Sprintf("%s imports %s, which comes earlier; pass in what it needs, or move that down", folder, imported))
 			}
 		}
 	}
