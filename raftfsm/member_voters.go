@@ -158,7 +158,7 @@ func (n *Node) keepSeats() {
 	}
 }
 
-// adjustSeats makes the changes to Raft's configuration that votes.Next asks for. Call it only through changeSeats.
+// adjustSeats makes the changes to Raft's configuration that votes.Next asks for. Call it only within changeSeats.
 func (n *Node) adjustSeats() error {
 	c := n.cfg.Cluster
 	hasTraitsOrZone := func(s raft.Server) bool {
