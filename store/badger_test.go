@@ -178,7 +178,7 @@ func TestOnlyAStateInMemoryHasLargeCompactions(t *testing.T) {
 	if b := badgerOptions(t.TempDir(), Options{}, log); b.BaseTableSize > 1<<20 || b.TableSizeMultiplier != 1 || b.NumLevelZeroTablesStall >= crowdedLevelZero {
 		t.Errorf("on disk: tables of %d bytes, times %d for each level; %d in level 0", b.BaseTableSize, b.TableSizeMultiplier, b.NumLevelZeroTablesStall)
 	}
-	if b := badgerOptions("", Options{InMemory: true}, log); b.NumLevelZeroTables < crowdedLevelZero {
-		t.Errorf("in memory, a compaction begins at %d tables", b.NumLevelZeroTables)
+	if b := badgerOptions("", Options{InMemory: true}, log); b.NumLevelZeroTables < crowdedLevelZero || b.NumLevelZeroTablesStall-b.NumLevelZeroTables >= crowdedLevelZero {
+		t.Errorf("in memory, a compaction begins at %d tables, and writes wait at %d", b.NumLevelZeroTables, b.NumLevelZeroTablesStall)
 	}
 }
