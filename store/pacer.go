@@ -27,7 +27,7 @@ func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer 
 // The yield also makes a deadlock rarer. If workers fill a dozen tables while the goroutine that starts them waits, it
 // finds no place for the next worker, and the compaction never ends (Badger's pull request 1795).
 //
-// In a small container, the callers also wait for Go's collector if their garbage is about to fill it.
+// The callers also wait for Go's collector if their garbage is about to fill a container.
 func (p *pacer) Debugf(string, ...any) {
 	if p.spared.Load() <= 0 || p.spared.Add(-1) < 0 {
 		p.collect()

@@ -8,10 +8,10 @@ import (
 // collecting lets callers that come together share one collection.
 var collecting sync.Mutex
 
-// CollectIfFull returns garbage to the system if it is about to fill a small container. Call it between large buffers. It
+// CollectIfFull returns garbage to the system if it is about to fill a container below 1 GiB. Call it between large buffers. It
 // changes no setting of Go's collector, and does nothing if that has any.
 func CollectIfFull() {
-	if !IsSmall() {
+	if memory() >= roomy {
 		return
 	}
 	collecting.Lock()

@@ -37,7 +37,8 @@ func TestCollectIfFull(t *testing.T) {
 	}{
 		"full":        {256, 150, func() {}, 1},
 		"not full":    {384, 150, func() {}, 0},
-		"roomy":       {512, 300, func() {}, 0},
+		"not small":   {512, 300, func() {}, 1},
+		"roomy":       {1024, 600, func() {}, 0},
 		"own limit":   {256, 150, func() { debug.SetMemoryLimit(1 << 30) }, 0},
 		"own percent": {256, 150, func() { debug.SetGCPercent(200) }, 0},
 	} {

@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	// roomy is the memory from which on Badger's usual buffers and their garbage fit, even while a purge runs two Badgers.
-	roomy = 512 << 20
+	// roomy is the memory from which on Badger's buffers and their garbage fit, even if all its table builders wait for the disk.
+	roomy = 1 << 30
+	// small is the memory below which its usual buffers may not fit, even without garbage.
+	small = 512 << 20
 	// tiny is the memory below which even Badger's smallest buffers fit only with a limit for the collector.
 	tiny = 256 << 20
 )
@@ -26,7 +28,7 @@ const unlimited = math.MaxInt64
 var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 
 // IsSmall reports whether this process is in a container in which Badger needs smaller buffers.
-func IsSmall() bool { return memory() < roomy }
+func IsSmall() bool { return memory() < small }
 
 // IsTiny reports whether the container is so small that it also needs [LimitHeap], and has no memory for compression.
 func IsTiny() bool { return memory() < tiny }
