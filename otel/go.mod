@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/otel
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270105124020-0f6cb5c9fb43
+	github.com/chronos-go/chronos v0.0.0-20270105132023-dbe4dbd4afab
 	go.opentelemetry.io/otel v1.44.0
 	go.opentelemetry.io/otel/metric v1.44.0
 	go.opentelemetry.io/otel/sdk v1.44.0
