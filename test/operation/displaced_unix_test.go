@@ -86,6 +86,7 @@ func TestDisplacedDirectory(t *testing.T) {
 
 // A scheduler that has stopped itself may have a wrong state, and writes no last backup.
 func TestCloseOfAStoppedSchedulerReportsWhatIsUnsaved(t *testing.T) {
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.NoCompaction = false }) // or nothing watches the files
 	atSite(t, func(s *site) {
 		dir := filepath.Join(s.t.TempDir(), "chronos")
 		live := s.start(func(o *chronos.Options) { o.InMemory, o.Dir = false, dir })
