@@ -80,7 +80,7 @@ func (w *leaderWatch) check() time.Duration {
 		w.hadLeader = false
 		return w.seekLeader()
 	}
-	if isNew := !w.hadLeader || term != w.termWithLeader; isNew {
+	if !w.hadLeader || term != w.termWithLeader { // a new leader
 		w.listensSince = time.Now()
 	}
 	w.hadLeader = true

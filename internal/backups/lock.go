@@ -279,7 +279,7 @@ func (l *Lock) mustRenew(all lockFiles) bool {
 
 // renew replaces the files of this node with a new file that holds the lock. That answers all probes so far.
 func (l *Lock) renew(ctx context.Context, all lockFiles) error {
-	if isStored := l.followsIdleRound && l.putQuickly(ctx, l.wantedKind()); !isStored {
+	if !l.followsIdleRound || !l.putQuickly(ctx, l.wantedKind()) {
 		if err := l.put(ctx, l.wantedKind()); err != nil {
 			return err
 		}

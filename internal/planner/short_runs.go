@@ -55,7 +55,7 @@ func (j *janitor) catchUp(run context.Context, last lastRun) error {
 		j.trustedUntil = last.reading.Add(trustedGap)
 		defer func() { j.trustedUntil = time.Time{} }()
 	}
-	if mustWait := j.cfg.Notes().Begin(duties.Retention, 0); mustWait {
+	if j.cfg.Notes().Begin(duties.Retention, 0) { // the start must wait for this duty
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(run), overtime)
 		defer cancel()
 		if err := j.pruneAtStart(ctx); ctx.Err() == nil {
