@@ -100,7 +100,8 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		// Few large compactions take less processor time, and here the memory grows with the state anyway.
 		b.BaseLevelSize = 64 << 20
 		b.NumLevelZeroTables = 5
-		// Too few tables may arrive during a compaction for a merge within level 0, which could drop deletions that it still needs.
+		// Writes wait before enough tables arrive during a compaction for a second one to merge them within level 0.
+		// That merge could drop the deletion of a record which the first compaction is still moving down.
 		b.NumLevelZeroTablesStall = b.NumLevelZeroTables + crowdedLevelZero - 1
 		b.TableSizeMultiplier = 2
 	}

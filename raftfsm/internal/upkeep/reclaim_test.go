@@ -306,7 +306,7 @@ func TestOldSnapshotIsRenewedOnlyWithJobsAndRoom(t *testing.T) {
 			{"without jobs", func() {}, false},
 			{"with jobs", func() { f.putJobs(t) }, true},
 			{"on a tight disk", func() { f.last.Store(&Reading{IsTight: true}) }, false},
-			{"no longer tight", func() { f.last.Store(&Reading{}) }, true},
+			{"enough space", func() { f.last.Store(&Reading{}) }, true},
 			{"without room for two copies", func() { f.files.Leave(1_500_000) }, false},
 		} {
 			if c.event(); f.hasOldSnapshot() != c.want {

@@ -11,7 +11,7 @@ import (
 
 // RemoveFlushedLogs removes the memtable logs whose entries are all older than the tables. Call it before Badger opens dir.
 //
-// Badger keeps a log while an iterator uses its memtable, so a crash can leave it behind long after it has become a table.
+// Badger keeps a log while an iterator uses its memtable, so a crash can leave the log of a memtable that has long been a table.
 // Badger would take it for new, and put its records above their later deletions. A compaction then drops such a deletion,
 // and the record is back. Badger writes its memtables in order, so the tables have all that precedes their newest version.
 func RemoveFlushedLogs(dir string) (err error) {
