@@ -29,6 +29,7 @@ jobs:
           - crash powercut disks stops memory soak
           - compressed
           - containers
+          - peak
           - cluster failover load upgrade compare
           - rollouts
           - backups
