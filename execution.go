@@ -531,6 +531,8 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	return s.executionAfter(job, res), nil
 }
 
+var needsOfFailedSteps = commit.Need{Level: raftfsm.Level9, Field: "RedriveOptions.FailedSteps"}
+
 // redrive commits the commands that run one record again, or for the first time.
 func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec string, o RedriveOptions) (*raftfsm.Result, error) {
 	if err := c.MakeCurrent(ctx); err != nil {
@@ -557,7 +559,7 @@ func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec strin
 	case o.StartOver:
 		needs = commit.Need{Level: raftfsm.Level4, Field: "RedriveOptions.StartOver"}
 	case o.FailedSteps:
-		needs = commit.Need{Level: raftfsm.Level9, Field: "RedriveOptions.FailedSteps"}
+		needs = needsOfFailedSteps
 	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver, FailedSteps: o.FailedSteps}
 	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))

@@ -63,6 +63,7 @@ func (s *Scheduler) fillBridge() {
 	b.BackupOwnState = s.backupOwnState
 	b.Reschedule = s.reschedule
 	b.CountLateRuns = s.countLateRuns
+	b.RedriveRisks = s.redriveRisks
 	b.Findings = s.findings
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store

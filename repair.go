@@ -96,8 +96,12 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 		return s.makeUpAll(ctx, c, q, found)
 	}
 	unlessDismissed := !*c.Scope.Narrowing.Dismissed && s.node.Level() >= raftfsm.Level9 // EndGroup may overtake this call
-	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed}
+	needs := commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}
+	if c.Scope.FailedSteps {
+		needs = needsOfFailedSteps
+	}
+	n, err := s.changeExecutions(ctx, c, found, needs, func(x selectedExecution) *raftfsm.Command {
+		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed, FailedSteps: c.Scope.FailedSteps}
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}
 	})
 	var watched ledger.Memo // saves reading a job again for each of its executions
@@ -129,6 +133,23 @@ func (s *Scheduler) countLateRuns(id string, from, to time.Time) (n int, err err
 		return err
 	})
 	return n, err
+}
+
+// redriveRisks is bridge.Bridge.RedriveRisks.
+func (s *Scheduler) redriveRisks(id string) (risks bridge.RedriveRisks, err error) {
+	job, exec, _ := store.SplitID(id)
+	err = s.view(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if x == nil {
+			return err
+		}
+		if risks.Expired, err = new(ledger.Obligations).HasExpired(r, job, x, s.now().UnixNano()); err != nil {
+			return err
+		}
+		risks.KeptSteps, err = ledger.HasKeptSteps(r, job, exec, x)
+		return err
+	})
+	return risks, err
 }
 
 // RetryNow starts the next attempts of executions without their delay. It applies to the executions that the query

@@ -20,7 +20,20 @@ func cancelExecutions(c *call) error {
 	return c.changeExecutions(c.sched().CancelAll)
 }
 
-func redriveExecutions(c *call) error { return c.changeExecutions(c.sched().RedriveAll) }
+var (
+	paramExpired     = param{name: "expired", kind: "boolean", doc: "only those that have ended without success, are past the expires of their job, and are neither owed nor of a backfill; or only the others. Without it, executions:redrive runs both"}
+	paramKeptSteps   = param{name: "kept_steps", kind: "boolean", doc: "true: only those that have failed again after a redrive that has kept the errors of their failed steps"}
+	paramFailedSteps = param{name: "failed_steps", kind: "boolean", doc: "true: repeat all steps that have failed, even one whose fallback has succeeded; needs feature level 9"}
+)
+
+func redriveExecutions(c *call) error {
+	failedSteps, err := c.isTrue(paramFailedSteps.name)
+	if err != nil {
+		return err
+	}
+	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FailedSteps = failedSteps })
+	return c.changeExecutions(c.sched().RedriveAll)
+}
 
 func retryExecutions(c *call) error { return c.changeExecutions(c.sched().RetryNow) }
 

@@ -35,7 +35,7 @@ func (p param) checkFilter(value string) error {
 	switch {
 	case value == "":
 		return invalid(p.name, "is empty; a call that changes many executions needs a value for each of its filters")
-	case value == "false" && (p == paramNeverRan || p == paramOwed || p == paramWanted):
+	case value == "false" && (p == paramNeverRan || p == paramOwed || p == paramWanted || p == paramKeptSteps):
 		return invalid(p.name, "is false, which sets no condition; use true, or leave it out")
 	case p.kind == "time" && isZeroTime(value):
 		return invalid(p.name, "is the zero time, which sets no bound; give a time, or leave it out")

@@ -56,6 +56,8 @@ type executionJSON struct {
 	RedrivenBy      string          `json:"redriven_by,omitempty" doc:"who has asked for its last redrive"`
 	Dismissed       bool            `json:"dismissed,omitempty" doc:"somebody has noted that it needs no repair"`
 	DismissedBy     string          `json:"dismissed_by,omitempty" doc:"who has done so"`
+	Expired         bool            `json:"expired,omitempty" doc:"the filter expired selects it, so a redrive would run it too late; only when a single execution is read"`
+	KeptSteps       bool            `json:"kept_steps,omitempty" doc:"the filter kept_steps selects it; only when a single execution is read"`
 }
 
 type progressJSON struct {

@@ -41,6 +41,12 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	if narrowing.Wanted, err = c.isTrue(paramWanted.name); err != nil {
 		return q, err
 	}
+	if narrowing.Expired, err = c.flag(paramExpired.name); err != nil {
+		return q, err
+	}
+	if narrowing.KeptSteps, err = c.isTrue(paramKeptSteps.name); err != nil {
+		return q, err
+	}
 	if narrowing.Phase, err = c.phase(); err != nil {
 		return q, err
 	}
@@ -150,6 +156,14 @@ func getExecution(c *call) error {
 		return err
 	}
 	out := showExecution(x, true)
+	if x.Final() && x.Status != chronos.StatusSucceeded {
+		risks, err := bridge.Of(c.sched()).RedriveRisks(x.ID)
+		if err != nil {
+			return err
+		}
+		out.Expired = risks.Expired
+		out.KeptSteps = risks.KeptSteps
+	}
 	if x.HasCheckpoint {
 		steps, err := c.sched().Steps(c.ctx, c.id)
 		if err != nil {

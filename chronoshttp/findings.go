@@ -55,6 +55,8 @@ type repairSelectionJSON struct {
 	Status     []string  `json:"status,omitempty" doc:"only with one of these statuses"`
 	EndedFrom  time.Time `json:"ended_from,omitzero" doc:"only what has ended since then"`
 	ErrorGroup string    `json:"error_group,omitempty" doc:"only with an error of this pattern"`
+	Expired    *bool     `json:"expired,omitempty" doc:"only what is past the expires of its job, which the repair dismisses; or only the rest, which it redrives"`
+	KeptSteps  bool      `json:"kept_steps,omitempty" doc:"only what has failed again with the errors of its failed steps; the repair then names failed_steps"`
 }
 
 func listFindings(c *call) error {
@@ -95,6 +97,7 @@ func showFinding(f bridge.Finding) findingJSON {
 	if s := f.Selection; s != nil {
 		out.Selection = &repairSelectionJSON{
 			Job: s.Job, Kind: s.Kind, NeverRan: s.NeverRan, Owed: s.Owed, Origin: s.Origin, Status: s.Status, EndedFrom: s.EndedFrom, ErrorGroup: s.ErrorGroup,
+			Expired: s.Expired, KeptSteps: s.KeptSteps,
 		}
 		if len(s.Status) == 0 && !s.NeverRan { // as in a redrive; a list would also have the successes
 			out.Selection.Stage = string(chronos.StageFailed)

@@ -46,7 +46,7 @@ var (
 		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
-		paramAwaitsRetry, paramPhase, paramNeverRan, paramOwed, paramWanted,
+		paramAwaitsRetry, paramPhase, paramNeverRan, paramOwed, paramWanted, paramExpired, paramKeptSteps,
 		{name: "dismissed", kind: "boolean", doc: "only those that somebody has dismissed, or only the others, which is the default of executions:redrive"},
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{paramNewest, paramNote})
@@ -224,7 +224,7 @@ var executionRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: paramsOfBulkCalls,
+		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: slices.Concat(paramsOfBulkCalls, []param{paramFailedSteps}),
 	},
 	{
 		method: "POST", path: base + "/executions:retry", action: ActionRedrive, name: "retryExecutions", doc: "End the delay of the executions that wait for a retry and that the parameters select; at least one has to select, and none may be empty",

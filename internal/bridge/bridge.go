@@ -37,11 +37,16 @@ type Bridge struct {
 	// CountLateRuns returns how many runs RedriveAll makes of a record that never ran, unless Job.MaxRuns stops it. from
 	// and to are those of its Query.
 	CountLateRuns func(id string, from, to time.Time) (int, error)
+	// RedriveRisks returns what speaks against a plain redrive of an execution.
+	RedriveRisks func(id string) (RedriveRisks, error)
 	// Findings is Scheduler.Findings with further fields.
 	Findings func(context.Context) ([]Finding, error)
 
 	jobOfHandler sync.Map
 }
+
+// RedriveRisks says which of these conditions of a Narrowing an execution meets.
+type RedriveRisks struct{ Expired, KeptSteps bool }
 
 // Source is the state from which lists read.
 type Source struct {

@@ -25,4 +25,6 @@ type Selection struct {
 	Status         []string
 	EndedFrom      time.Time
 	ErrorGroup     string
+	Expired        *bool
+	KeptSteps      bool
 }

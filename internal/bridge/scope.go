@@ -25,6 +25,8 @@ type Scope struct {
 	// Execution is the ID of the only execution that the bulk calls may change. No Query tells apart two triggers of
 	// the same instant.
 	Execution string
+	// FailedSteps gives each redrive of RedriveAll the option of that name.
+	FailedSteps bool
 	// FirstGroup is the name at which PausedGroups begins, so that a page does not read the groups before it.
 	FirstGroup string
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
@@ -79,6 +81,10 @@ type Narrowing struct {
 	Wanted bool
 	// Owed selects only what the findings count: work that has failed or never ran, and that nothing has made up for.
 	Owed bool
+	// Expired says whether the execution has ended without success, is past its job's Expires, and is not owed. Nil selects both.
+	Expired *bool
+	// KeptSteps selects only executions that have failed after a redrive that has kept the errors of failed steps.
+	KeptSteps bool
 }
 
 // KeepsUnrepaired reports whether every unrepaired failure meets the conditions.

@@ -74,23 +74,28 @@ func (o *Obligations) readJob(r *store.Reader, id string) error {
 
 // ofOlderRecord judges a record from below feature level 8 by the present state.
 func (o *Obligations) ofOlderRecord(r *store.Reader, x *store.Execution) (store.Obligation, error) {
-	def := o.debtor.Definition
-	timing := &store.Timing{Schedule: def.Schedule, FixedDelay: def.FixedDelay}
-	if x.Group != "" {
-		g, err := r.GroupSchedule(o.debtor.Job, x.Group)
-		if err != nil {
-			return store.Obligation_OBLIGATION_EXCUSED, err
-		}
-		timing = g.GetTiming()
+	owes, err := o.scheduleOwes(r, x)
+	if err != nil {
+		return store.Obligation_OBLIGATION_EXCUSED, err
 	}
 	onPurpose, err := o.mayBeOnPurpose(r, x)
 	switch {
 	case onPurpose || err != nil:
 		return store.Obligation_OBLIGATION_EXCUSED, err
-	case x.Origin == store.Origin_ORIGIN_SCHEDULE && store.Owes(def, timing.GetSchedule(), timing.GetFixedDelay()):
+	case x.Origin == store.Origin_ORIGIN_SCHEDULE && owes:
 		return store.Obligation_OBLIGATION_OWED, nil
 	}
 	return store.Obligation_OBLIGATION_OPTIONAL, nil
+}
+
+// scheduleOwes reports whether the present schedule of a record's group, or else of its job, owes each due time.
+func (o *Obligations) scheduleOwes(r *store.Reader, x *store.Execution) (bool, error) {
+	def := o.debtor.Definition
+	if x.Group == "" {
+		return store.Owes(def, def.GetSchedule(), def.GetFixedDelay()), nil
+	}
+	g, err := r.GroupSchedule(o.debtor.Job, x.Group)
+	return store.Owes(def, g.GetTiming().GetSchedule(), g.GetTiming().GetFixedDelay()), err
 }
 
 // mayBeOnPurpose reports whether the program may have asked to leave out the due times of an older record. That does not

@@ -156,6 +156,9 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 	if selected, err := q.selectsLeftOut(r, job, exec, x); !selected {
 		return false, err
 	}
+	if selected, err := q.selectsByRisk(r, job, exec, x, now); !selected || err != nil {
+		return false, err
+	}
 	if keyMatches := q.Key == "" || x.Key == q.Key; keyMatches || x.Group == "" { // only grouped triggers are replaced
 		return keyMatches, nil
 	}
@@ -177,6 +180,19 @@ func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execu
 	case n.Wanted:
 		ended, err := q.obligations.HasEnded(r, job, exec, x)
 		return !ended, err
+	}
+	return true, nil
+}
+
+// selectsByRisk applies the conditions of q.Narrowing that say what a redrive would do.
+func (q *Query) selectsByRisk(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
+	if wanted := q.Narrowing.Expired; wanted != nil {
+		if expired, err := q.obligations.HasExpired(r, job, x, now.UnixNano()); err != nil || expired != *wanted {
+			return false, err
+		}
+	}
+	if q.Narrowing.KeptSteps {
+		return HasKeptSteps(r, job, exec, x)
 	}
 	return true, nil
 }
