@@ -60,7 +60,10 @@ func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put) {
 	from := timeFrom(skipped.From).Format(time.RFC3339Nano)
 	to := timeFrom(skipped.To).Format(time.RFC3339Nano)
 	command := fmt.Sprintf("chronos redrive %s --all --never-ran --status skipped --due-from %s --due-to %s", put.Job, from, to)
+	advice := "if they must run, call RedriveAll with this Job, From and To, NeverRan and StatusSkipped, or: " + command
+	if put.GetDefinition().GetExpires() > 0 { // RedriveAll ignores that
+		advice = "if they must run: " + command + " --unexpired"
+	}
 	s.log.Warn("chronos: a job has returned to the program; skipped the due times of its absence",
-		"job", put.Job, "count", skipped.Count, "from", from, "to", to,
-		"advice", "if they must run, call RedriveAll with this Job, From and To, NeverRan and StatusSkipped, or: "+command)
+		"job", put.Job, "count", skipped.Count, "from", from, "to", to, "advice", advice)
 }

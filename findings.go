@@ -60,6 +60,14 @@ type Subject struct {
 // [on the list]: https://github.com/chronos-go/chronos/blob/main/docs/findings.md#the-list
 const AlarmLabel = "chronos.alarm"
 
+// warnOfAlarmLabel says that a value such as "false" or "OFF" has no effect. To refuse it would break a program that has it.
+func (s *Scheduler) warnOfAlarmLabel(j *Job) {
+	if value, isSet := j.Labels[AlarmLabel]; isSet && value != findings.AlarmOff {
+		s.eventLog.WarnOnce(j.ID, "chronos: the label chronos.alarm has an unknown value; the job still pages", "value", value,
+			"advice", `set it to "off", or remove it`)
+	}
+}
+
 // Findings returns the problems that need a person, most urgent first, and nothing if all is well. The dashboard, the
 // command and the metrics show the same findings. The log reports the beginning and end of each within a few minutes.
 // If a finding returns within 30 minutes, its next end is logged only after 30 minutes without it.

@@ -65,6 +65,7 @@ func (s *Scheduler) checkJob(j *Job) error {
 			return err
 		}
 	}
+	s.warnOfAlarmLabel(j)
 	return nil
 }
 

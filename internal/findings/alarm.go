@@ -24,9 +24,15 @@ var (
 func (l *look) judge(ofWork []*Finding) {
 	for _, f := range ofWork {
 		j := l.jobs[f.Subject.Job] // nil if f is about a whole kind
+		f.isMuted = l.isAboutMuted(f)
 		switch {
-		case slices.Contains(alwaysCritical, f.Code), l.raisesAlarm(j, f):
+		case slices.Contains(alwaysCritical, f.Code):
 			f.urgency = critical
+		case f.isMuted:
+			f.urgency = onList
+		case l.raisesAlarm(j, f):
+			f.urgency = critical
+			f.isByTests = true
 		case l.canWait(j, f):
 			f.urgency = onList
 		}
@@ -97,6 +103,8 @@ func (l *look) standsStillSince(j *job, f *Finding) int64 {
 	case j.unfinished() < several && j.stuckSchedules < max(int(j.state.GroupSchedules), 1): // a quiet job, and one bad item
 		return 0
 	case since <= j.state.LastSuccess && !l.hasSucceededLast(j, group): // other groups go on
+		return 0
+	case l.wasFailing(j, group):
 		return 0
 	}
 	return since

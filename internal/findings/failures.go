@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -42,14 +43,16 @@ func (l *look) checkEnded(x *execution) {
 		l.checkFailure(x)
 	case scheduleend.HasCanceled(x.Execution):
 		l.checkEndedByUntil(x)
+	case ledger.MissedExpiry(x.Execution) && x.Origin == store.Origin_ORIGIN_TRIGGER:
+		l.noteExpiredItem(x)
 	case !l.needsRepair(x):
 	case x.Reason == store.Reason_REASON_MAX_RUNS:
 		l.count(&x.job.withoutRuns, x, x.EndedAt)
 	case x.Origin == store.Origin_ORIGIN_TRIGGER:
-		l.count(&x.job.dropped, x, x.EndedAt)
+		l.countForRedrive(&x.job.dropped, x)
 		l.noteCasualty(x, dropped)
 	default:
-		l.count(&x.job.owed, x, x.EndedAt)
+		l.countForRedrive(&x.job.owed, x)
 		if x.ParentsDropped {
 			x.job.droppedResults += l.amountOf(x)
 		}
@@ -70,7 +73,7 @@ func (l *look) checkFailure(x *execution) {
 		return
 	}
 	f.hasOtherErrors = f.hasOtherErrors || (f.count > 0 && ledger.PatternOf(x.Execution) != f.pattern)
-	l.count(&f.tally, x, x.EndedAt)
+	l.countForRedrive(&f.tally, x)
 	if x.Group == "" {
 		f.ungrouped++
 		f.hasOwnRun = f.hasOwnRun || x.isOwnRun()
@@ -125,10 +128,12 @@ func (f *Finding) setFailure(x *execution) {
 	}
 }
 
-// redriveOrDismiss returns the two commands that end a finding about the executions of a selection.
-func redriveOrDismiss(selection string) string {
-	return "chronos redrive " + selection + "; or accept it: chronos dismiss " + selection
-}
+const (
+	fixCause  = "fix the cause"
+	fixCauses = "fix the causes, which --dry-run lists"
+	// muchIsAffected says why a loss is an alarm, which its number alone does not.
+	muchIsAffected = "at least a fifth of the recent work is affected"
+)
 
 // checkFailed makes one finding of a job's failures.
 func (l *look) checkFailed(j *job) {
@@ -136,10 +141,14 @@ func (l *look) checkFailed(j *job) {
 	case f.count > 0 && !l.awaitsNextRuns(j):
 		l.add(l.unrepaired(j))
 	case f.count == 0 && f.lostLastRunAt != 0:
+		repair := "fix the cause, then: chronos trigger " + j.id + "; or accept it: "
+		if j.def.Expires > 0 && !j.needsEachRun() { // a trigger would do the work of that run at any time
+			repair = "fix the cause; or accept it: "
+		}
 		l.add(&Finding{
 			Code: Failing, Subject: j.subject(""), Since: timeOf(f.lostLastRunAt),
 			Text:   sentence("the last run of job %s failed %s", j.id, ago(l.age(f.lostLastRunAt))),
-			Repair: "fix the cause, then: chronos trigger " + j.id + "; or accept it: chronos dismiss " + j.id + " --all --owed",
+			Repair: repair + "chronos dismiss " + j.id + " --all --owed",
 		})
 	default:
 		l.checkRelapses(j)
@@ -164,7 +173,7 @@ func (l *look) awaitsNextRuns(j *job) bool {
 // unrepaired returns the finding about the failures of a job that need a repair.
 func (l *look) unrepaired(j *job) *Finding {
 	t := &j.failed
-	f := &Finding{Code: Failing, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern}
+	f := &Finding{Code: Failing, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern, kindHasExpires: j.kind.hasExpires}
 	f.isPast = t.last < j.state.LastSuccess
 	if len(t.groups) == 1 && t.ungrouped == 0 {
 		f.Subject.Group = t.group
@@ -175,24 +184,25 @@ func (l *look) unrepaired(j *job) *Finding {
 		share = fmt.Sprintf(" for %d of its %d schedules", t.schedules, j.state.GroupSchedules)
 	}
 	f.Text = sentence("%s of %s failed%s%s", l.amount(t.tally, "execution"), owner, share, l.when(t.tally))
-	var commands string
+	var r repair
 	switch {
 	case t.count == 1 && (t.hasOwnRun || t.schedules > 0) && (!l.isCut || j.hasOnlyRepeatedRuns()):
-		commands = redriveOrDismiss(t.subject.Execution)
+		r = f.repairOne(t.subject.Execution, t.risks)
 		f.isLastRun = !j.needsEachRun()
 		f.Text = sentence("%s of %s failed%s", j.nameOfFailedRun(), owner, l.when(t.tally))
 	case j.isPlainQueue() && !j.hasEndedByRestore: // each failure counts, but a dismissal also takes what never ran
-		commands = redriveOrDismiss(f.setSelection(bridge.Selection{Job: j.id})) + " --owed"
+		r = f.repairMany(bridge.Selection{Job: j.id}, t.risks)
+		r.dismissed += " --owed"
 	default:
-		commands = redriveOrDismiss(f.setSelection(bridge.Selection{Job: j.id, Owed: true}))
+		r = f.repairMany(bridge.Selection{Job: j.id, Owed: true}, t.risks)
 	}
-	if j.heavyHarms&failed != 0 { // the number alone does not say why this is an alarm
-		f.Text = withRemark(f.Text, "at least a fifth of the recent work is affected")
+	if j.heavyHarms&failed != 0 {
+		f.Text = withRemark(f.Text, muchIsAffected)
 	}
-	f.Repair = "fix the cause, then: " + commands
+	f.Repair = r.after(fixCause, r.redriveOrDismiss())
 	if t.hasOtherErrors {
 		f.pattern = ""
-		f.Repair = "fix the causes, which --dry-run lists, then: " + commands
+		f.Repair = r.after(fixCauses, r.redriveOrDismiss())
 	}
 	return f
 }
@@ -253,6 +263,8 @@ func (l *look) countOldItem(e store.IndexEntry) bool {
 		j.noteUnreadFailure(e)
 		j.failed.count++
 		j.failed.first = min(j.failed.first, e.EndedAt)
+		hasExpired := j.def.Expires > 0 && l.age(e.Position.Due()) > time.Duration(j.def.Expires)
+		j.failed.risks.add(risks{hasExpired: hasExpired, hasPlain: !hasExpired})
 	}
 	return true
 }

@@ -35,12 +35,18 @@ type Finding struct {
 	holdsSince       int64   // since when its execution holds up other work; 0 if it does not
 	hasStuckSchedule bool    // its execution is one of job.stuckSchedules
 	mayBeIntended    bool    // the program may have asked for this wait, so it raises no alarm
+	isByTests        bool    // it, or an effect of it, is an alarm by the three tests
+	isMuted          bool    // see isAboutMuted
+
+	risks          risks // of the executions that its repair names
+	kindHasExpires bool  // a repair of its whole kind may meet expired work
 
 	others       int       // further executions of the subject that have the same trouble
 	ofWholeJob   bool      // it can explain the findings of all groups of its job
 	isRetried    bool      // its execution is one of those that AttemptsFailing counts
 	isOwed       bool      // it is about owed work, which has a repair of its own
 	lacksRuns    bool      // it is about schedules without runs, which have one, too
+	isExpired    bool      // it is about expired items, which need none
 	halfDone     string    // tells apart the findings about half-done runs; "" for any other
 	countsFrom   time.Time // the end of the oldest failure that it counts, which may be after Since
 	isLastRun    bool      // its only failure is the newest run of a schedule
@@ -67,7 +73,7 @@ func (f *Finding) severity() Severity {
 type identity struct {
 	code                           Code
 	node, kind, job, group, shared string
-	isOwed, lacksRuns              bool
+	isOwed, lacksRuns, isExpired   bool
 	halfDone                       string
 }
 
@@ -77,7 +83,7 @@ func (f *Finding) identity() identity {
 		s.Group = ""
 	}
 	if s.Job != "" {
-		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed, lacksRuns: f.lacksRuns, halfDone: f.halfDone}
+		return identity{code: f.Code, job: s.Job, group: s.Group, isOwed: f.isOwed, lacksRuns: f.lacksRuns, isExpired: f.isExpired, halfDone: f.halfDone}
 	}
 	return identity{code: f.Code, node: s.Node, kind: s.Kind}
 }

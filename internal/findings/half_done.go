@@ -69,7 +69,7 @@ func (l *look) checkHalfDone(j *job) {
 	runs := j.halfDone
 	if runs.count <= separateMax {
 		for _, x := range runs.first {
-			f := findingOfHalfDone(x)
+			f := l.findingOfHalfDone(x)
 			f.halfDone = x.key
 			f.Text = sentence("Schedule.Until has ended a run of %s after a stored step, %s", x.owner(), ago(l.age(x.EndedAt)))
 			if x.hasFailed() {
@@ -79,7 +79,7 @@ func (l *look) checkHalfDone(j *job) {
 		}
 		return
 	}
-	f := findingOfHalfDone(runs.first[0])
+	f := l.findingOfHalfDone(runs.first[0])
 	f.halfDone = "many"
 	f.Subject.Group = "" // the finding is about the job
 	amount := atLeast(l.isCut || l.cutLists[recentCancellations], plural(runs.count, "run"))
@@ -92,10 +92,13 @@ func (l *look) checkHalfDone(j *job) {
 	l.add(f)
 }
 
-func findingOfHalfDone(x *execution) *Finding {
+func (l *look) findingOfHalfDone(x *execution) *Finding {
+	f := &Finding{Code: Dropped, Subject: x.subject(), Since: timeOf(x.EndedAt), mayBeIntended: true}
 	ends := timeOf(x.EndedAt).Add(halfDoneFor).Format(time.DateOnly)
-	return &Finding{
-		Code: Dropped, Subject: x.subject(), Since: timeOf(x.EndedAt), mayBeIntended: true,
-		Repair: "if its remaining steps should still run: chronos redrive " + x.id() + "; otherwise it is reported until " + ends,
+	r := f.repairOne(x.id(), l.risksOf(x))
+	f.Repair = "if its remaining steps should still run: " + r.redrive() + "; otherwise it is reported until " + ends
+	if r.hasExpired {
+		f.Repair = pastExpires + ", so check by hand what its steps have left; it is reported until " + ends
 	}
+	return f
 }

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -14,6 +15,7 @@ const (
 	pausedGroup                  // the same, and it has paused its group
 	retried                      // its attempts fail, and it has further ones
 	dropped                      // an item that never ran
+	expired                      // the same, by Job.Expires
 	noTurn                       // a due time that never ran, because the runs wait too long
 )
 
@@ -26,6 +28,8 @@ func (f *Finding) harm() harm {
 		return retried
 	case f.Code == Blocked:
 		return pausedGroup
+	case f.isExpired:
+		return expired
 	case f.Code == Dropped && !f.isOwed && !f.lacksRuns:
 		return dropped
 	case f.Code == Overloaded:
@@ -40,12 +44,18 @@ func (f *Finding) harm() harm {
 // their ends they would look like an outage.
 type casualty struct {
 	harm         harm
-	began, ended int64  // ended is the present while it is retried
-	mayRecover   bool   // it has not been retried for long
-	isOwnRun     bool   // see execution.isOwnRun
-	schedule     string // the group whose scheduled run it is
-	ownTimeout   int64  // of its trigger
+	began, ended int64 // ended is the present while it is retried
+	mayRecover   bool  // it has not been retried for long
+	isOwnRun     bool  // see execution.isOwnRun
+	group        string
+	isGroupRun   bool  // of the schedule of that group
+	ownTimeout   int64 // of its trigger
 }
+
+// isFailure reports whether the execution has run, and failed.
+func (c casualty) isFailure() bool { return c.harm&(failed|pausedGroup|retried) != 0 }
+
+func (j *job) hasLosses() bool { return len(j.casualties) > 0 || j.lacksTurns }
 
 // noteCasualty records the harm of an execution for the alarm.
 func (l *look) noteCasualty(x *execution, h harm) {
@@ -58,8 +68,10 @@ func (l *look) noteCasualty(x *execution, h harm) {
 	if c.isOwnRun && x.beginning() > j.state.LastSuccess { // a redrive that fails is no new trouble
 		c.began = x.beginning()
 	}
-	if store.IsGroupRun(x.Execution) {
-		c.schedule = x.Group
+	c.group = x.Group
+	c.isGroupRun = store.IsGroupRun(x.Execution)
+	if h == expired { // its wait is part of the trouble, but the work is lost only at the end
+		c.began = c.ended
 	}
 	j.addCasualty(x.key, c)
 }
@@ -86,7 +98,8 @@ func (l *look) noteStuckSchedule(f *Finding, x *execution, since int64) {
 	}
 }
 
-// A streak sums up the executions that have begun after their job's last success, and fail.
+// A streak sums up the executions that have begun after their job's last success, and fail. Those of groups that were
+// failing before count only in firstEnd, and in schedules if another schedule fails, too.
 type streak struct {
 	count     int
 	harms     harm
@@ -106,17 +119,23 @@ func (l *look) streakOf(j *job) (s streak) {
 			return true
 		})
 	}
+	l.findFailingGroups(j, lastSuccess)
 	schedules := map[string]bool{}
-	for _, c := range j.casualties {
-		if c.harm == dropped || c.began < lastSuccess || (c.began == lastSuccess && !c.isOwnRun) {
+	hasNewSchedule := false
+	for _, c := range j.failuresSince(lastSuccess) {
+		if c.isGroupRun {
+			schedules[c.group] = true
+		}
+		if s.count < many && l.wasFailing(j, c.group) { // beyond many, the answer changes nothing
+			s.noteEnd(c)
 			continue
 		}
 		s.add(c)
-		if c.schedule != "" {
-			schedules[c.schedule] = true
-		}
+		hasNewSchedule = hasNewSchedule || c.isGroupRun
 	}
-	s.schedules = len(schedules)
+	if hasNewSchedule {
+		s.schedules = len(schedules)
+	}
 	if at := j.failed.lostLastRunAt; at != 0 {
 		s.add(casualty{harm: failed, began: at, ended: at, isOwnRun: true})
 	}
@@ -129,11 +148,26 @@ func (l *look) streakOf(j *job) (s streak) {
 	return s
 }
 
+// failuresSince returns the failures that have begun after a success, oldest first.
+func (j *job) failuresSince(success int64) (all []casualty) {
+	for _, c := range j.casualties {
+		if c.isFailure() && (c.began > success || (c.began == success && c.isOwnRun)) {
+			all = append(all, c)
+		}
+	}
+	slices.SortFunc(all, func(a, b casualty) int { return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.group, b.group)) })
+	return all
+}
+
 func (s *streak) add(c casualty) {
 	s.count++
 	s.harms |= c.harm
 	s.since = min(c.began, cmp.Or(s.since, c.began))
 	s.hasOwnRun = s.hasOwnRun || c.isOwnRun
+	s.noteEnd(c)
+}
+
+func (s *streak) noteEnd(c casualty) {
 	if c.harm == failed {
 		s.firstEnd = min(c.ended, cmp.Or(s.firstEnd, c.ended))
 	}

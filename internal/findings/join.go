@@ -91,6 +91,12 @@ func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
 			one.isWidespread = true
 			one.Repair = one.repairOfAll(alike)
 		}
+		if f.Code == RestoreLeftOut {
+			one.Repair = repairAfterRestore(risksOfAll(alike))
+		}
+		if f.isByTests {
+			one.Repair += howToMute
+		}
 		joined = append(joined, &one)
 	}
 	return joined
@@ -127,11 +133,11 @@ func (f *Finding) repairOfAll(alike []*Finding) string {
 	}
 	switch {
 	case first.Code == Failing && first.Subject.Execution != "":
-		all = f.setSelection(failuresOf(alike))
+		r := f.repairMany(failuresOf(alike), risksOfAll(alike))
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
-			return "fix the causes, which --dry-run lists, then: chronos redrive " + all
+			return r.after(fixCauses, r.settle())
 		}
-		return "fix the cause, then: " + redriveOrDismiss(all)
+		return r.after(fixCause, r.redriveOrDismiss())
 	case first.Code == AttemptsFailing || first.Code == Stalled || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"
 	case first.Code == Hung:
@@ -142,6 +148,14 @@ func (f *Finding) repairOfAll(alike []*Finding) string {
 		return first.Repair + "; to see the others: chronos schedules " + all
 	}
 	return first.Repair + "; to see the others: chronos jobs " + kind
+}
+
+func risksOfAll(alike []*Finding) (all risks) {
+	for _, f := range alike {
+		all.add(f.risks)
+		all.mayExpire = all.mayExpire || f.kindHasExpires
+	}
+	return all
 }
 
 // failuresOf selects the executions of several Failing findings with one kind and pattern. A job has only one of those.

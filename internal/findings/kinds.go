@@ -16,6 +16,12 @@ type kind struct {
 	isExplained  bool // a rule about one of its jobs has judged why its work waits
 	jobsRetrying int  // jobs that have not succeeded since an attempt that will be retried
 
+	// These describe the jobs that the look has met.
+	hasExpires     bool
+	hasMutedLosses bool
+	hasMutedWork   bool   // that is unfinished
+	unmuted        []*job // with unfinished work
+
 	// These are nil until they are needed.
 	growth   *float64
 	mostFail *bool
@@ -92,6 +98,9 @@ func (l *look) lastHour(k *kind) movement {
 		k.lastHour.belowPeak = max(k.lastHour.belowPeak, int(a.BacklogPeak)-backlog)
 		k.lastHour.succeeded += int(endedAs(a, store.Status_STATUS_SUCCEEDED))
 	}))
+	if k.hasMutedWork && k.lastHour.backlogGrowth >= many {
+		k.lastHour.backlogGrowth = min(k.lastHour.backlogGrowth, l.unmutedGrowth(k))
+	}
 	return *k.lastHour
 }
 

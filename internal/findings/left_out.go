@@ -22,7 +22,7 @@ func (l *look) checkEndedByRestore(x *execution) {
 	obligation, err := l.obligations.Of(l.r, j.id, x.key, x.Execution)
 	l.noteRead(err)
 	if obligation == store.Obligation_OBLIGATION_OWED || (obligation == store.Obligation_OBLIGATION_OPTIONAL && !l.hasLasted(x.EndedAt, recentFor)) {
-		l.count(&j.leftOut, x, x.EndedAt)
+		l.countForRedrive(&j.leftOut, x)
 	}
 }
 
@@ -30,10 +30,19 @@ func (l *look) checkLeftOutByRestore(j *job) {
 	if t := j.leftOut; t.count > 0 {
 		l.add(&Finding{
 			Code: RestoreLeftOut, Subject: t.subject, Since: timeOf(t.first), shared: "restore",
-			Text:   sentence("a restore has left out %s of job %s", l.amount(t, "execution"), j.id),
-			Repair: "redrive or dismiss what this lists: chronos runs --status missed --status lost",
+			Text:  sentence("a restore has left out %s of job %s", l.amount(t, "execution"), j.id),
+			risks: t.risks,
 		})
 	}
+}
+
+// repairAfterRestore returns the repair of the finding that all jobs share.
+func repairAfterRestore(r risks) string {
+	const leftOut = "--status missed --status lost"
+	if r.mayExpire {
+		return "dismiss what is past Job.Expires: chronos dismiss --all " + leftOut + " --expired; then redrive or dismiss what this lists: chronos runs " + leftOut + " --unexpired"
+	}
+	return "redrive or dismiss what this lists: chronos runs " + leftOut
 }
 
 // amountOf returns for how many due times or results a record counts. Of a range, those do not count that a backfill has
@@ -92,18 +101,22 @@ func (l *look) checkOwed(j *job) {
 		why += " or its absence from the program"
 	}
 	f := &Finding{Code: Dropped, Subject: t.subject, Since: timeOf(t.first), isOwed: true}
-	all := f.setSelection(bridge.Selection{Job: j.id, NeverRan: true, Owed: true})
-	repair := redriveOrDismiss(all)
+	r := f.repairMany(bridge.Selection{Job: j.id, NeverRan: true, Owed: true}, t.risks)
+	all := r.dismissed
+	repair := r.redriveOrDismiss()
 	rest := "no later run has made up for that"
 	if j.droppedResults > 0 {
 		rest = fmt.Sprintf("has not kept %d of them", j.droppedResults)
-		repair = "chronos redrive " + all + "; then accept the rest: chronos dismiss " + all
+		repair = r.redrive() + "; then accept the rest: chronos dismiss " + all
 	}
 	switch {
 	case j.droppedResults == t.count && !l.isCut:
 		repair = "do their work by hand, or accept it: chronos dismiss " + all
+		f.Selection.Expired = nil
 	case t.reason == store.Reason_REASON_DEPTH:
 		repair = "end the cycle, then: chronos dismiss " + all
+		f.Selection.Expired = nil
+	case r.haveAllExpired(): // a dismissal waits for nothing
 	case !l.node.RestoredAt.IsZero():
 		repair = "unless they ran between the backup and the restore: " + repair
 	case j.state.Paused:
@@ -142,9 +155,10 @@ func (l *look) checkDropped(j *job) {
 	}
 	f := &Finding{Code: Dropped, Subject: t.subject, Since: timeOf(t.first)}
 	f.Text = sentence("job %s has left out %s %s", j.id, l.amount(t, "item"), whyLeftOut[t.reason])
-	f.Repair = redriveOrDismiss(f.setSelection(bridge.Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}))
+	r := f.repairMany(bridge.Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}, t.risks)
+	f.Repair = r.redriveOrDismiss()
 	if t.reason == store.Reason_REASON_OVERLAP {
-		f.Repair = "set Job.Parallel, then: " + f.Repair
+		f.Repair = r.after("set Job.Parallel", f.Repair)
 	}
 	l.add(f)
 }

@@ -60,6 +60,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		if j != nil {
 			l.checkLoad(j)
 			j.streak = l.streakOf(j)
+			j.noteMuting()
 		}
 	}
 	l.weighLosses()
@@ -129,11 +130,12 @@ func (l *look) noteRead(err error) {
 
 // A job has what a look knows of one job.
 type job struct {
-	id     string
-	record *store.Job
-	def    *store.Definition
-	state  *store.Schedule
-	kind   *kind // never nil; without a name while work is not counted by kind
+	id      string
+	record  *store.Job
+	def     *store.Definition
+	state   *store.Schedule
+	kind    *kind // never nil; without a name while work is not counted by kind
+	isMuted bool
 
 	isChecked         bool
 	usual             *usualDuration // nil until it is needed
@@ -142,6 +144,7 @@ type job struct {
 	waits             bool           // due work has waited long for capacity
 
 	longRunning, retrying, dropped, owed, leftOut tally
+	expired                                       tally // items
 	droppedResults                                int   // of owed
 	withoutRuns                                   tally // new schedules
 	halfDone                                      halfDoneRuns
@@ -155,8 +158,10 @@ type job struct {
 	// For the alarm.
 	casualties     map[string]casualty // by the key of the execution
 	streak         streak
+	failingGroups  failingGroups
 	hung           tally      // attempts that have begun since the last success, and take far longer than usual
 	heavyHarms     harm       // those by which it loses much of its work
+	heavySince     int64      // when the oldest of those losses began
 	lacksTurns     bool       // it leaves out due times, because its runs wait too long
 	stuckSchedules int        // of groups
 	postponed      int        // executions
@@ -180,13 +185,16 @@ func (l *look) job(id string) *job {
 		return nil
 	}
 	if record.Deleted { // by Job.RemoveAfter, so its failures can be redriven
-		record.Definition = &store.Definition{}
+		removed, err := l.r.Debtor(id, record, state)
+		l.noteRead(err)
+		record.Definition = &store.Definition{Labels: removed.Definition.GetLabels(), Expires: removed.Definition.GetExpires()}
 	}
 	record.Definition.Payload = nil // a look keeps thousands of jobs
-	j := &job{id: id, record: record, def: record.Definition, state: state, kind: l.kinds[record.Kind]}
+	j := &job{id: id, record: record, def: record.Definition, state: state, kind: l.kinds[record.Kind], isMuted: isMuted(record.Definition)}
 	if j.kind == nil {
 		j.kind = &kind{}
 	}
+	j.kind.hasExpires = j.kind.hasExpires || j.def.Expires > 0
 	l.jobs[id] = j
 	return j
 }
@@ -272,6 +280,7 @@ func (l *look) groupPause(j *job, group string) *store.GroupPause {
 type tally struct {
 	count       int
 	first, last int64
+	risks       risks // of those that a repair redrives; see countForRedrive
 	// These describe the execution of the time last.
 	subject Subject
 	error   string
@@ -299,6 +308,12 @@ func (l *look) count(t *tally, x *execution, at int64) {
 		t.origin = x.Origin
 		t.group = x.Group
 	}
+}
+
+// countForRedrive is count for an ended execution that needs a redrive or a dismissal.
+func (l *look) countForRedrive(t *tally, x *execution) {
+	l.count(t, x, x.EndedAt)
+	t.risks.add(l.risksOf(x))
 }
 
 // checkExecution applies the rules about one execution, once in a look. x may be nil.
@@ -329,6 +344,7 @@ func (l *look) checkTallies(j *job) {
 	l.checkFailed(j)
 	l.checkLeftOutByRestore(j)
 	l.checkDropped(j)
+	l.checkExpired(j)
 	l.checkOwed(j)
 	l.checkWithoutRuns(j)
 	l.checkHalfDone(j)

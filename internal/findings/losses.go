@@ -9,21 +9,28 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// A scale names the jobs that are weighed together. Muted jobs are weighed too, because some findings need a heavy loss.
+type scale struct {
+	kind    string
+	isMuted bool
+}
+
 // weighLosses finds the jobs that lose much of their work. The state counts successes only by kind. There the successes
 // of one job can outweigh the losses of another, so for jobs that share their kind, it also reads the newest records.
 func (l *look) weighLosses() {
-	harmed := map[string][]*job{} // by kind
+	harmed := map[scale][]*job{}
 	for _, j := range l.jobs {
-		if j != nil && (len(j.casualties) > 0 || j.lacksTurns) {
-			harmed[j.kind.name] = append(harmed[j.kind.name], j)
+		if j != nil && j.hasLosses() {
+			on := scale{j.kind.name, j.isMuted}
+			harmed[on] = append(harmed[on], j)
 		}
 	}
 	if l.cutLists[recentFailures] {
 		l.lookBesideFlood(harmed)
 	}
-	for _, jobs := range harmed {
+	for on, jobs := range harmed {
 		k := jobs[0].kind
-		if k.name != "" && mayHaveLostMany(jobs) {
+		if k.name != "" && (!on.isMuted || k.hasOneJob()) && mayHaveLostMany(jobs) {
 			l.weigh(l.resultsOfKind(k, jobs), jobs)
 		}
 		if !k.hasOneJob() {
@@ -36,10 +43,10 @@ func (l *look) weighLosses() {
 
 // lookBesideFlood completes the casualties of a few jobs from their own records. Among a flood of failures, a look meets
 // only some of the others.
-func (l *look) lookBesideFlood(harmed map[string][]*job) {
+func (l *look) lookBesideFlood(harmed map[scale][]*job) {
 	var beside []*job
-	for _, jobs := range harmed {
-		if len(jobs) < many {
+	for on, jobs := range harmed {
+		if len(jobs) < many && !on.isMuted {
 			beside = append(beside, jobs...)
 		}
 	}
@@ -129,6 +136,7 @@ func (l *look) weigh(t *timeline, jobs []*job) {
 		jobs = worst
 	}
 	for _, j := range jobs {
+		j.heavySince = min(from, cmp.Or(j.heavySince, from))
 		for _, c := range j.casualties {
 			if c.began >= from && (!c.mayRecover || t.newest.harm == retried) {
 				j.heavyHarms |= c.harm
@@ -170,7 +178,10 @@ func (l *look) resultsOfJob(j *job) *timeline {
 // The activity has the losses too, but knows of no repair. So those count only where the casualties are incomplete.
 func (l *look) resultsOfKind(k *kind, jobs []*job) *timeline {
 	t := l.newTimeline()
-	unread := l.unreadOf(jobs)
+	var unread unread
+	if !k.hasMutedLosses || k.hasOneJob() { // the activity does not say whose its losses are
+		unread = l.unreadOf(jobs)
+	}
 	var first int64 // of the activity; no earlier successes are known
 	read := func(res store.Resolution, from, to int64) {
 		l.noteRead(l.r.EachActivity(k.Number, res, res.Period(from), res.Period(to), func(a *store.Activity) {
@@ -184,6 +195,8 @@ func (l *look) resultsOfKind(k *kind, jobs []*job) *timeline {
 			}
 			if unread.all&dropped != 0 {
 				t.add(casualty{harm: dropped, began: at, ended: at}, int(endedAs(a, neverRanStatuses...)))
+			} else if unread.all&expired != 0 {
+				t.add(casualty{harm: expired, began: at, ended: at}, int(endedAs(a, store.Status_STATUS_MISSED)))
 			}
 		}))
 	}
@@ -222,7 +235,10 @@ func (l *look) unreadOf(jobs []*job) (u unread) {
 		}
 		u.failedUntil = max(u.failedUntil, j.state.Pruned.GetFailed())
 		if j.lacksTurns || (l.isCut && j.dropped.count >= resultsWeighed) {
-			u.all |= dropped
+			u.all |= dropped | expired
+		}
+		if l.cutLists[store.Status_STATUS_MISSED.String()] && j.expired.count >= resultsWeighed {
+			u.all |= expired
 		}
 		if l.cutLists[allRetries] && j.retrying.count >= resultsWeighed {
 			u.all |= retried

@@ -161,7 +161,12 @@ func (l *look) checkGroupPause(id store.GroupID) {
 			f.Repair = "its schedule has ended, so go on without it: " + f.Repair
 		} else {
 			l.noteStuckSchedule(f, x, pause.At)
-			f.Repair = "fix the cause, then: chronos redrive " + x.id() + "; or go on without it: " + f.Repair
+			r := f.repairOne(x.id(), l.risksOf(x))
+			commands := r.redrive() + "; or go on without it: " + f.Repair
+			if r.hasExpired {
+				commands = pastExpires + ", so go on without it: " + f.Repair + "; then: chronos dismiss " + x.id()
+			}
+			f.Repair = r.after(fixCause, commands)
 		}
 	}
 	l.add(f)

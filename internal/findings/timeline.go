@@ -63,7 +63,7 @@ func (t *timeline) recent(enough int) (sum results, from int64) {
 	end := periods[len(periods)-1]
 	retryTime := min(t.newest.ended, end) - t.newest.began // as far as it lies before the end
 	start := t.periodOf(end - retryTime - int64(weighedSpan))
-	isOfRuns := t.newest.isOwnRun || t.newest.schedule != ""
+	isOfRuns := t.newest.isOwnRun || t.newest.isGroupRun
 	inRow := 0 // successes
 	for _, at := range slices.Backward(periods) {
 		one := *t.periods[at]

@@ -69,7 +69,7 @@ var causesOf = map[Code][]Code{
 // explains reports whether a finding with a code from causesOf is the cause of another finding about its job.
 func (f *Finding) explains(effect *Finding) bool {
 	switch {
-	case f == nil || f == effect || f.isPast:
+	case f == nil || f == effect || f.isPast || !f.canStandFor(effect):
 		return false
 	case effect.Code == Blocked:
 		return f.ofWholeJob && effect.isRetried
@@ -80,6 +80,9 @@ func (f *Finding) explains(effect *Finding) bool {
 	}
 	return !effect.ofWholeJob && f.Subject.Group == effect.Subject.Group
 }
+
+// canStandFor reports whether a cause may become as urgent as its effect. That of a muted job stays on the list.
+func (f *Finding) canStandFor(effect *Finding) bool { return !f.isMuted || f.urgency >= effect.urgency }
 
 // withoutEffects leaves out the findings that others explain. A cause is as urgent as its effects.
 func withoutEffects(found []*Finding) (causes []*Finding) {
@@ -98,8 +101,8 @@ func withoutEffects(found []*Finding) (causes []*Finding) {
 				}
 			}
 		}
-		if effect.Code == ConcurrencyKey && effect.shared != "" {
-			return holders[effect.shared]
+		if f := holders[effect.shared]; effect.Code == ConcurrencyKey && effect.shared != "" && f != nil && f.canStandFor(effect) {
+			return f
 		}
 		return nil
 	}
@@ -110,6 +113,7 @@ func withoutEffects(found []*Finding) (causes []*Finding) {
 		}
 		for ; cause != nil && cause.urgency < f.urgency; cause = causeOf(cause) {
 			cause.urgency = f.urgency
+			cause.isByTests = f.isByTests
 		}
 	}
 	for _, f := range found {

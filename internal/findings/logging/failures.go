@@ -31,6 +31,7 @@ type jobFailures struct {
 	lastLineAt      time.Time
 	unlogged        int // failures after that, which are only counted
 	stackLogged     bool
+	mayExpire       bool
 	exec            string // newest that failed
 	error           string
 }
@@ -60,21 +61,19 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 	case store.Status_STATUS_SUCCEEDED:
 		l.logRecovery(now, c.Job)
 	case store.Status_STATUS_FAILED:
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed",
-			slog.String("advice", "fix the cause, then redrive the execution"))
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed", "fix the cause, then redrive the execution")
 	case store.Status_STATUS_TIMED_OUT:
 		advice := "raise Job.Timeout or speed up the handler, then redrive the execution"
 		if x.Timeout != 0 {
 			advice = "speed up the handler and redrive the item, or trigger it with a longer TriggerRequest.Timeout"
 		}
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", slog.String("advice", advice))
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", advice)
 	case store.Status_STATUS_LOST:
-		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated",
-			slog.String("advice", "if its work was not done, redrive the execution"))
+		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated", "if its work was not done, redrive the execution")
 	case store.Status_STATUS_MISSED, store.Status_STATUS_CANCELED:
 		if x.Reason == store.Reason_REASON_EXPIRED && x.RangeCount == 0 {
 			l.write(now, slog.LevelWarn, "chronos: execution has expired", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
-				"advice", "if its work is still wanted, redrive the execution, and consider a longer Job.Expires")
+				"advice", "unless it is owed, it needs no repair; if it was still wanted, consider a longer Job.Expires")
 		} else {
 			l.logMissed(now, c)
 		}
@@ -83,7 +82,7 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 
 // logFailure logs the failure of an execution. After the first few of a job it only counts them,
 // for a summary (summarizeFailures). A first panic is always logged, because its stack helps.
-func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string, advice slog.Attr) {
+func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message, advice string) {
 	x := c.Execution
 	failures := l.failuresOf(now, c.Job)
 	if failures == nil {
@@ -107,7 +106,15 @@ func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, mes
 		failures.stackLogged = true
 		args = append(args, "stack", stackOf(x))
 	}
-	l.write(now, level, message, oneEvent, append(args, advice)...)
+	l.write(now, level, message, oneEvent, append(args, "advice", failures.qualify(advice))...)
+}
+
+// qualify keeps the advice to redrive from running work too late.
+func (s *jobFailures) qualify(advice string) string {
+	if s.mayExpire {
+		return advice + "; dismiss instead what is past Job.Expires and not owed"
+	}
+	return advice
 }
 
 // addFailure counts a failed execution. After a quiet period, the job's failures get their own lines again.
@@ -119,6 +126,7 @@ func (s *jobFailures) addFailure(now time.Time, c *raftfsm.Change) {
 	s.failuresInRow++
 	s.lastFailureAt = now
 	s.exec = c.Exec
+	s.mayExpire = c.MayExpire
 	s.error = errorOf(c.Execution)
 }
 
@@ -165,7 +173,7 @@ func (l *Log) summarizeFailures(now time.Time, flush bool) {
 		case failures.unlogged > 0 && (flush || !now.Before(due)):
 			l.write(now, slog.LevelWarn, "chronos: job keeps failing", failures.unlogged, "job", job, "count", failures.unlogged,
 				"execution", store.JoinID(job, failures.exec), "error", failures.error,
-				"advice", "fix the cause, then redrive the executions; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items")
+				"advice", failures.qualify("fix the cause, then redrive the executions")+"; see https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#many-failed-items")
 			failures.unlogged = 0
 			failures.lastLineAt = now
 			failures.loggedAsFailing = failures.failuresInRow > 0

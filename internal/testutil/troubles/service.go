@@ -10,6 +10,7 @@
 package troubles
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -160,6 +161,21 @@ func chargeAndPack(ctx context.Context, _ chronos.Execution) error {
 		return err
 	}
 	return chronos.Sleep(ctx, "pack", 10*time.Minute)
+}
+
+// reserveOrApologize goes on after a failed step, so a plain redrive keeps that step's error.
+func (s *Service) reserveOrApologize(ctx context.Context, _ chronos.Execution) error {
+	_, err := chronos.Step(ctx, "reserve", func(context.Context) (bool, error) {
+		if s.isBroken.Load() {
+			return false, chronos.Permanent(ErrRefused)
+		}
+		return true, nil
+	})
+	if err == nil {
+		return nil
+	}
+	_, err = chronos.Step(ctx, "apologize", func(context.Context) (bool, error) { return true, nil })
+	return cmp.Or(err, errors.New("the order cannot be fulfilled"))
 }
 
 func (s *Service) breakDown() { s.isBroken.Store(true) }

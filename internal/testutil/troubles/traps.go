@@ -43,6 +43,12 @@ var Traps = []Trap{
 		s.Must(s.PauseWith(s.Ctx, "sync", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
 		s.Pass(time.Minute)
 	}},
+	{"the label chronos.alarm has an unknown value", func(s *Service) {
+		for _, description := range []string{"first", "edited"} {
+			s.MustPut(chronos.Job{ID: "sync", Description: description, Labels: map[string]string{chronos.AlarmLabel: "false"}})
+		}
+		s.Pass(time.Minute)
+	}},
 	{"Schedule has changed the payload of a group that has used up MaxRuns", func(s *Service) {
 		s.define(chronos.Job{ID: "remind", MaxRuns: 1}, func(context.Context, chronos.Execution) error { return nil })
 		for _, invoice := range []string{"1", "2"} {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -555,6 +556,68 @@ var All = []Trouble{
 			s.Pass(20 * time.Minute)
 		},
 		Repair: (*Service).Fix,
+	},
+	{
+		Name: "most codes expire before their turn",
+		Code: "dropped", Urgency: Red, Job: "code",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "code", Parallel: 1, Expires: 5 * time.Minute}, rig.Busy(2*time.Minute))
+			s.enqueue("code", 20, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).dismiss,
+	},
+	{
+		Name: "codes failed in an outage, and have expired since",
+		Code: "failing", Urgency: Red, Job: "code", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "code", Parallel: 4, Expires: 5 * time.Minute}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("code", 27, plain)
+			s.Pass(10 * time.Hour)
+		},
+		Repair: (*Service).dismiss,
+	},
+	{
+		Name: "items have failed, and expire next week",
+		Code: "failing", Urgency: OnList, Job: "mail", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4, Expires: 7 * day}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("mail", 5, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.Fix()
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "mail", Stage: chronos.StageFailed}))
+		},
+	},
+	{
+		Name: "a redrive has kept the errors of failed steps",
+		Code: "failing", Urgency: OnList, Job: "order",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "order", Parallel: 4}, s.reserveOrApologize)
+			s.breakDown()
+			s.enqueue("order", 3, plain)
+			s.Pass(time.Minute)
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "order", Stage: chronos.StageFailed}))
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.Fix()
+			ctx := bridge.WithScope(s.Ctx, func(scope *bridge.Scope) { scope.FailedSteps = true })
+			s.must(s.RedriveAll(ctx, chronos.Query{Job: "order", Stage: chronos.StageFailed}))
+		},
+	},
+	{
+		Name: "a job that does not page has failed for two days",
+		Code: "failing", Urgency: OnList, Job: "sync", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: weekly, Labels: map[string]string{chronos.AlarmLabel: "off"}}, s.whileBroken(refuse))
+			s.breakDown()
+			s.Pass(2 * day)
+		},
+		Repair: (*Service).fixAndRedrive,
 	},
 }
 

@@ -131,6 +131,7 @@ type Change struct {
 	Number    uint64 // among all events of the log, 0 if it is not one or the feature level is below 4
 	Check     uint32 // checksum of its log entry
 	Limited   bool   // of JobPut and JobResumed: the job has to succeed within some time
+	MayExpire bool   // of ExecutionEnded: the job has Expires
 	Blocks    bool   // of ExecutionRetrying: executions without a group wait for its turn or its slot
 
 	// Actor and Note are of the request that changed a job. Self reports whether a policy

@@ -75,7 +75,7 @@ func sizeOfEvents(rec *store.Events) int64 { return int64(perRecord + rec.SizeVT
 // groups from the first few.
 func usageBesideLedger(r *store.Reader, id string, job *store.Job, st *store.Schedule) (u Usage, err error) {
 	const schedulesSampled = 100
-	u = Usage{Job: id, Paused: st.Paused}
+	u = Usage{Job: id, Paused: st.Paused, MayExpire: job.GetDefinition().GetExpires() > 0}
 	u.Parts[Ended] = int64(st.BareKeys) * int64(sizeOfBareKey(id))
 	if job.Version > 1 {
 		err = r.Versions(id, 0, func(_ uint64, v *store.Version) (bool, error) {

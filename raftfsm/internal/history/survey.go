@@ -42,6 +42,7 @@ const (
 type Usage struct {
 	Job          string
 	Paused       bool
+	MayExpire    bool // the job has Expires
 	HasRetention bool // the program has set one
 	Parts        [parts]int64
 }

@@ -231,6 +231,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 		return err
 	}
 	e.report(command.ExecutionEnded, job.id, exec, x)
+	e.eff.Changes[len(e.eff.Changes)-1].MayExpire = job.definitionOrNil().GetExpires() > 0
 	if err := e.queueForFollowers(job, exec, x); err != nil {
 		return err
 	}

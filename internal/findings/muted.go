@@ -1,0 +1,71 @@
+package findings
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A job is muted if it has the label chronos.alarm=off. Its troubles stay on the list, and do not count toward the alarm
+// of other jobs.
+
+// alarmLabel is chronos.AlarmLabel.
+const alarmLabel = "chronos.alarm"
+
+// AlarmOff is the only value of that label with an effect.
+const AlarmOff = "off"
+
+// howToMute ends the repair of each alarm by the three tests.
+const howToMute = "; if this is normal for the job, give it the label " + alarmLabel + "=" + AlarmOff
+
+func isMuted(def *store.Definition) bool {
+	return slices.ContainsFunc(def.GetLabels(), func(l *store.Label) bool { return l.Key == alarmLabel && l.Value == AlarmOff })
+}
+
+// noteMuting tells the kind of a job which part of its counts the job may have. The state keeps those only by kind.
+func (j *job) noteMuting() {
+	k := j.kind
+	switch {
+	case j.isMuted:
+		k.hasMutedLosses = k.hasMutedLosses || j.hasLosses()
+		k.hasMutedWork = k.hasMutedWork || j.unfinished() > 0
+	case j.unfinished() > 0:
+		k.unmuted = append(k.unmuted, j)
+	}
+}
+
+// isAboutMuted reports whether a finding is about a muted job, or about a backlog of only such jobs.
+func (l *look) isAboutMuted(f *Finding) bool {
+	if f.Subject.Job != "" {
+		j := l.job(f.Subject.Job)
+		return j != nil && j.isMuted
+	}
+	k := l.kindsByName[f.Subject.Kind]
+	return f.Code == Behind && k != nil && k.hasMutedWork && len(k.unmuted) == 0
+}
+
+// unmutedGrowth returns by how much the unmuted jobs of a kind can have let its backlog grow in the last hour. That is their
+// work of that hour which is still unfinished.
+func (l *look) unmutedGrowth(k *kind) (growth int) {
+	slices.SortFunc(k.unmuted, func(a, b *job) int { return strings.Compare(a.id, b.id) }) // so that looks agree
+	left := recordsWeighed
+	for _, j := range k.unmuted {
+		recent := 0
+		if left > 0 {
+			l.noteRead(l.r.ExecutionsReverse(j.id, store.KeyFloor(l.now+1), func(_ string, x *store.Execution) (bool, error) {
+				left--
+				isRecent := l.age(x.Due) < weighedSpan
+				if isRecent && x.Status == store.Status_STATUS_PENDING {
+					recent++
+				}
+				return isRecent && left > 0, nil
+			}))
+		}
+		if left == 0 {
+			recent = j.unfinished()
+		}
+		growth += recent
+	}
+	return growth
+}

@@ -1,0 +1,116 @@
+package findings
+
+import (
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/ledger"
+)
+
+// A redrive ignores Job.Expires, and keeps the errors of failed steps. So the advice to redrive depends on the executions.
+// People follow it hours after it was printed, which is why its commands have filters, and no list of what is safe now.
+
+// risks says what a plain redrive would do to some executions. Each has one of the three sorts.
+type risks struct {
+	hasPlain     bool
+	hasExpired   bool // it would run them too late
+	hasKeptSteps bool // it has already failed for them, and would fail again
+	mayExpire    bool // a job of theirs has Expires
+}
+
+func (l *look) risksOf(x *execution) risks {
+	r := risks{mayExpire: x.job.def.Expires > 0}
+	var err error
+	if r.mayExpire {
+		r.hasExpired, err = l.obligations.HasExpired(l.r, x.job.id, x.Execution, l.now)
+		l.noteRead(err)
+	}
+	if x.HasCheckpoint && x.AttemptsBeforeRedrive > 0 && !r.hasExpired {
+		r.hasKeptSteps, err = ledger.HasKeptSteps(l.r, x.job.id, x.key, x.Execution)
+		l.noteRead(err)
+	}
+	r.hasPlain = !r.hasExpired && !r.hasKeptSteps
+	return r
+}
+
+func (r *risks) add(more risks) {
+	r.hasPlain = r.hasPlain || more.hasPlain
+	r.hasExpired = r.hasExpired || more.hasExpired
+	r.hasKeptSteps = r.hasKeptSteps || more.hasKeptSteps
+	r.mayExpire = r.mayExpire || more.mayExpire
+}
+
+func (r risks) haveAllExpired() bool { return r.hasExpired && !r.hasPlain && !r.hasKeptSteps }
+
+// A repair has the advice for the executions of a finding.
+type repair struct {
+	risks
+	selected  string // the arguments by which the command selects them
+	dismissed string // the same for a dismissal
+	isOne     bool   // those are an ID, and no filters
+}
+
+func (f *Finding) repairOne(id string, r risks) repair {
+	f.risks = r
+	return repair{risks: r, selected: id, dismissed: id, isOne: true}
+}
+
+// repairMany gives f the selection of the repair's first command.
+func (f *Finding) repairMany(s bridge.Selection, r risks) repair {
+	f.risks = r
+	args := f.setSelection(s)
+	if expired := r.haveAllExpired(); r.mayExpire {
+		f.Selection.Expired = &expired
+	}
+	f.Selection.KeptSteps = r.hasKeptSteps && !r.hasPlain
+	return repair{risks: r, selected: args, dismissed: args}
+}
+
+// after puts a first step before the commands of the repair.
+func (r repair) after(step, commands string) string {
+	if r.haveAllExpired() || r.hasKeptSteps { // they begin with an explanation
+		return step + "; " + commands
+	}
+	return step + ", then: " + commands
+}
+
+const pastExpires = "the work is past Job.Expires"
+
+// redrive returns the commands that run what has not expired.
+func (r repair) redrive() string {
+	plain := "chronos redrive " + r.selected
+	if r.mayExpire {
+		plain += " --unexpired"
+	}
+	const risk = "a redrive has kept the errors of failed steps; this repeats those steps, even if a fallback has done their work: "
+	switch {
+	case !r.hasKeptSteps:
+		return plain
+	case r.isOne:
+		return risk + plain + " --failed-steps"
+	case r.hasPlain:
+		return risk + plain + " --kept-steps --failed-steps; for the others: " + plain
+	}
+	return risk + plain + " --kept-steps --failed-steps"
+}
+
+// settle returns the commands that end the finding without giving up work that can still run.
+func (r repair) settle() string {
+	dismissal := "chronos dismiss " + r.dismissed
+	if !r.isOne {
+		dismissal += " --expired"
+	}
+	switch {
+	case r.haveAllExpired():
+		return pastExpires + ", so accept its loss: " + dismissal
+	case r.hasExpired:
+		return r.redrive() + "; then accept what is past Job.Expires: " + dismissal
+	}
+	return r.redrive()
+}
+
+// redriveOrDismiss is settle, and offers the dismissal unless that has one.
+func (r repair) redriveOrDismiss() string {
+	if r.hasExpired {
+		return r.settle()
+	}
+	return r.settle() + "; or accept it: chronos dismiss " + r.dismissed
+}
