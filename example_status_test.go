@@ -37,6 +37,44 @@ func ExampleScheduler_Status() {
 	// 1 waits for capacity; no node has handler "mail": true
 }
 
+// The database of this job is off each night. Its failures are on the list, and only a long outage pages.
+func Example_jobThatDoesNotPage() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	syncStock := func(context.Context) error { return errors.New("the database is off") }
+
+	job := chronos.Define(s, chronos.Job{
+		ID: "sync", Schedule: chronos.Every(time.Hour), SucceedWithin: 18 * time.Hour,
+		Labels: map[string]string{chronos.AlarmLabel: "off"},
+	}, func(ctx context.Context, _ chronos.Execution, _ struct{}) error { return syncStock(ctx) })
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	go s.Run(ctx)
+	for range 10 {
+		x, err := job.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+		if err != nil {
+			panic(err)
+		}
+		if _, err := s.Wait(ctx, x.ID); err != nil {
+			panic(err)
+		}
+	}
+	found, err := s.Findings(ctx)
+	if err != nil {
+		panic(err)
+	}
+	for _, f := range found {
+		if f.Subject.Job == "sync" {
+			fmt.Println(f.Code, f.Severity)
+		}
+	}
+	// Output: failing warning
+}
+
 // A reader of events that was away continues where it stopped.
 func ExampleScheduler_EventsAfter() {
 	s, err := chronos.New(chronos.Options{InMemory: true})

@@ -350,7 +350,7 @@ func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob
 	}
 	if err == nil && store.Unfinished(job.State) > 0 {
 		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler,
-			"advice", "to run them, bring the job back with Func or Define, or register its handler with Handle, and redrive them")
+			"advice", "to run them, bring the job back with Func or Define, or register its handler with Handle, and redrive those that are not past Job.Expires")
 	}
 	return err == nil, err
 }

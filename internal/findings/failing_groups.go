@@ -1,6 +1,9 @@
 package findings
 
 import (
+	"slices"
+	"time"
+
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -42,6 +45,25 @@ func (l *look) wasFailing(j *job, group string) bool {
 		all.note(group, l.hadFailedLast(j, group))
 	}
 	return all.known[group] && !l.hasSucceededLast(j, group)
+}
+
+// backdateLines lets the failures that have waited long in the line of a failing group count from their arrival. They are then
+// weighed against the day's work, of which they are a part, and not against the night in which the line is worked off.
+func (l *look) backdateLines(j *job) {
+	var waited []string
+	for key, c := range j.casualties {
+		if c.group != "" && c.isFailure() && time.Duration(c.began-c.arrived) >= longWait {
+			waited = append(waited, key)
+		}
+	}
+	slices.Sort(waited) // so that looks agree, if not all groups can be read
+	for _, key := range waited {
+		if c := j.casualties[key]; l.wasFailing(j, c.group) {
+			c.began = c.arrived
+			c.isBackdated = true
+			j.casualties[key] = c
+		}
+	}
 }
 
 // hadFailedLast reports whether the newest execution of a group that began before the job's last success has failed. It says

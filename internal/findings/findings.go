@@ -36,6 +36,7 @@ type Finding struct {
 	hasStuckSchedule bool    // its execution is one of job.stuckSchedules
 	mayBeIntended    bool    // the program may have asked for this wait, so it raises no alarm
 	isByTests        bool    // it, or an effect of it, is an alarm by the three tests
+	isForOtherJob    bool    // only that effect is, and it is about another job
 	isMuted          bool    // see isAboutMuted
 
 	risks          risks // of the executions that its repair names

@@ -45,6 +45,8 @@ func (f *Finding) harm() harm {
 type casualty struct {
 	harm         harm
 	began, ended int64 // ended is the present while it is retried
+	arrived      int64 // before began if it has waited
+	isBackdated  bool  // see backdateLines
 	mayRecover   bool  // it has not been retried for long
 	isOwnRun     bool  // see execution.isOwnRun
 	group        string
@@ -69,6 +71,10 @@ func (l *look) noteCasualty(x *execution, h harm) {
 		c.began = x.beginning()
 	}
 	c.group = x.Group
+	c.arrived = c.began
+	if x.AttemptsBeforeRedrive == 0 { // a redrive has not waited since then
+		c.arrived = x.beginning()
+	}
 	c.isGroupRun = store.IsGroupRun(x.Execution)
 	if h == expired { // its wait is part of the trouble, but the work is lost only at the end
 		c.began = c.ended

@@ -95,7 +95,7 @@ func joinShared(sorted []*Finding, isCut bool) (joined []*Finding) {
 			one.Repair = repairAfterRestore(risksOfAll(alike))
 		}
 		if f.isByTests {
-			one.Repair += howToMute
+			one.Repair += howToMute(alike)
 		}
 		joined = append(joined, &one)
 	}

@@ -60,6 +60,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		if j != nil {
 			l.checkLoad(j)
 			j.streak = l.streakOf(j)
+			l.backdateLines(j)
 			j.noteMuting()
 		}
 	}

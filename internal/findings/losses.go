@@ -126,6 +126,9 @@ func (l *look) weigh(t *timeline, jobs []*job) {
 		if timeout > 0 && takes >= timeout && l.age(t.newest.ended) < weighedSpan {
 			undecided += j.running
 		}
+		if t.newest.isBackdated {
+			undecided += int(j.state.Queued)
+		}
 	}
 	harmed := sum.harmed + min(undecided, int(float64(sum.harmed)*float64(max(takes, shortPatience))/float64(weighedSpan)))
 	if sum.harmed < many || !isMuch(harmed, harmed+sum.succeeded) || !isMuch(harmed, harmed+l.unharmedWorkflows(jobs, from, sum.succeeded)) {

@@ -16,8 +16,17 @@ const alarmLabel = "chronos.alarm"
 // AlarmOff is the only value of that label with an effect.
 const AlarmOff = "off"
 
-// howToMute ends the repair of each alarm by the three tests.
-const howToMute = "; if this is normal for the job, give it the label " + alarmLabel + "=" + AlarmOff
+// howToMute returns the end of the repair of an alarm by the three tests. It stands for some findings with one cause.
+func howToMute(alike []*Finding) string {
+	whom := "the job"
+	switch f := alike[0]; {
+	case f.isForOtherJob:
+		whom = "the job that waits"
+	case f.Subject.Job == "" || countJobs(alike) > 1:
+		whom = "these jobs"
+	}
+	return "; if this is normal, give " + whom + " the label " + alarmLabel + "=" + AlarmOff
+}
 
 func isMuted(def *store.Definition) bool {
 	return slices.ContainsFunc(def.GetLabels(), func(l *store.Label) bool { return l.Key == alarmLabel && l.Value == AlarmOff })

@@ -114,6 +114,7 @@ func withoutEffects(found []*Finding) (causes []*Finding) {
 		for ; cause != nil && cause.urgency < f.urgency; cause = causeOf(cause) {
 			cause.urgency = f.urgency
 			cause.isByTests = f.isByTests
+			cause.isForOtherJob = f.isForOtherJob || cause.Subject.Job != f.Subject.Job
 		}
 	}
 	for _, f := range found {

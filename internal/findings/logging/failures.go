@@ -61,15 +61,17 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 	case store.Status_STATUS_SUCCEEDED:
 		l.logRecovery(now, c.Job)
 	case store.Status_STATUS_FAILED:
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed", "fix the cause, then redrive the execution")
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution failed",
+			slog.String("advice", "fix the cause, then redrive the execution"))
 	case store.Status_STATUS_TIMED_OUT:
 		advice := "raise Job.Timeout or speed up the handler, then redrive the execution"
 		if x.Timeout != 0 {
 			advice = "speed up the handler and redrive the item, or trigger it with a longer TriggerRequest.Timeout"
 		}
-		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", advice)
+		l.logFailure(now, c, slog.LevelWarn, "chronos: execution timed out", slog.String("advice", advice))
 	case store.Status_STATUS_LOST:
-		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated", "if its work was not done, redrive the execution")
+		l.logFailure(now, c, slog.LevelError, "chronos: execution lost; it is not repeated",
+			slog.String("advice", "if its work was not done, redrive the execution"))
 	case store.Status_STATUS_MISSED, store.Status_STATUS_CANCELED:
 		if x.Reason == store.Reason_REASON_EXPIRED && x.RangeCount == 0 {
 			l.write(now, slog.LevelWarn, "chronos: execution has expired", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
@@ -82,7 +84,7 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 
 // logFailure logs the failure of an execution. After the first few of a job it only counts them,
 // for a summary (summarizeFailures). A first panic is always logged, because its stack helps.
-func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message, advice string) {
+func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string, advice slog.Attr) {
 	x := c.Execution
 	failures := l.failuresOf(now, c.Job)
 	if failures == nil {
@@ -106,7 +108,8 @@ func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, mes
 		failures.stackLogged = true
 		args = append(args, "stack", stackOf(x))
 	}
-	l.write(now, level, message, oneEvent, append(args, "advice", failures.qualify(advice))...)
+	advice.Value = slog.StringValue(failures.qualify(advice.Value.String()))
+	l.write(now, level, message, oneEvent, append(args, advice)...)
 }
 
 // qualify keeps the advice to redrive from running work too late.

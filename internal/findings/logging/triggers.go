@@ -43,7 +43,7 @@ func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
 		l.advised[c.Job] = true
 		l.write(now, slog.LevelWarn, "chronos: a trigger with its own payload was skipped because its job is busy; set Job.Parallel to run all", oneEvent,
 			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
-			"advice", "call Redrive to run the skipped item")
+			"advice", "call Redrive to run the skipped item, unless it is past Job.Expires")
 	case waits && c.At < retry.until:
 		l.adviseBehindRetry(now, c.Job, retry)
 	}
@@ -95,7 +95,7 @@ func (l *Log) logGroupPauses(now time.Time, eff *raftfsm.Effects) {
 		switch {
 		case c.Paused && c.Self:
 			l.write(now, slog.LevelWarn, "chronos: group paused itself; it waits for Redrive or ResumeGroup", oneEvent, append(args, "reason", c.Note,
-				"advice", "fix the cause, then redrive the failed item, or resume the group to go on without it")...)
+				"advice", "fix the cause, then redrive the failed item unless it is past Job.Expires, or resume the group to go on without it")...)
 		case c.Paused && c.Note == store.EndingNote: // the note is for those who find the pause later
 			l.write(now, slog.LevelInfo, "chronos: ending a group; pausing it meanwhile", oneEvent, args...)
 		case c.Paused:

@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,16 @@ func TestSizeCapFreesWhatIsAskedFor(t *testing.T) {
 		}
 		if freed < min(want, sum) || freed >= min(want, sum)+int64(len(sizes)) {
 			t.Fatalf("cutting %d to %d frees %d, want %d", sizes, line, freed, want)
+		}
+	}
+}
+
+func TestRepairOfFailuresSparesExpiredWork(t *testing.T) {
+	for _, expires := range []int64{0, 1} {
+		u, err := usageBesideLedger(nil, "code", &store.Job{Definition: &store.Definition{Expires: expires}}, &store.Schedule{})
+		u.Parts[Failed] = 1
+		if _, repair := u.Describe(); err != nil || strings.Contains(repair, "chronos redrive code --all --unexpired") != (expires > 0) {
+			t.Errorf("with Expires %d, the repair is %q: %v", expires, repair, err)
 		}
 	}
 }

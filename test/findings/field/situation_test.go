@@ -50,6 +50,8 @@ type service struct {
 	mend func()
 	// isDown says that the process is away, so that nobody could ask it about its health.
 	isDown atomic.Bool
+	// isInOutage picks the attempts that fail, whatever the situation's handler does. Set it before the jobs are defined.
+	isInOutage func(chronos.Execution) bool
 
 	cause, life context.Context // end with mend, and with the play
 	actors      sync.WaitGroup
@@ -63,7 +65,7 @@ func play(t *testing.T, one situation, then func(*service)) (traps []string) {
 	troubles.Play(t, chronos.Options{Logger: logger}, func(base *troubles.Service) {
 		life, end := context.WithCancel(base.Ctx)
 		cause, mend := context.WithCancel(base.Ctx)
-		s := &service{Service: base, mend: mend, cause: cause, life: life}
+		s := &service{Service: base, mend: mend, cause: cause, life: life, isInOutage: func(chronos.Execution) bool { return false }}
 		defer mend()
 		defer s.actors.Wait()
 		defer end()
@@ -79,8 +81,12 @@ func (s *service) define(job chronos.Job, handler chronos.Handler) {
 	if job.Overlap == "" && job.TriggerOverlap == "" {
 		job.TriggerOverlap = chronos.OverlapQueue
 	}
-	s.Must(s.Handle(job.ID, handler))
+	s.Must(s.Handle(job.ID, s.unlessInOutage(handler)))
 	s.MustPut(job)
+}
+
+func (s *service) unlessInOutage(handler chronos.Handler) chronos.Handler {
+	return when(s.isInOutage, fails("connection refused"), handler)
 }
 
 // cron defines a scheduled job with default options.
@@ -91,7 +97,7 @@ func (s *service) cron(id, schedule string, handler chronos.Handler) {
 // perCustomer defines a job with a schedule for each of the customers 0 to n-1.
 func (s *service) perCustomer(job chronos.Job, n int, schedule string, handler chronos.Handler) {
 	typed := chronos.Define(s.Scheduler, job, func(ctx context.Context, x chronos.Execution, _ int) error {
-		return handler(ctx, x)
+		return s.unlessInOutage(handler)(ctx, x)
 	})
 	for i := range n {
 		_, err := typed.Schedule(s.Ctx, customer(i), chronos.Cron(schedule), i)

@@ -1,0 +1,134 @@
+package findings
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
+	// evening has the last success, of bob, at the time 0. Then ten items of ann fail.
+	evening := func(s *state) *jobState {
+		j := busy(s.queue())
+		j.item(0).in("bob").succeed(0)
+		j.items(10, minute).in("ann").fail(0)
+		return j
+	}
+	const alarm = 16 * minute
+	for name, c := range map[string]stop{
+		"nothing is known of the group":   {func(s *state) { evening(s) }, "failing job ann", alarm},
+		"its last item had failed":        {func(s *state) { evening(s).item(-hour).in("ann").fail(0) }, "failing job ann", noAlarm},
+		"that failure is dismissed":       {func(s *state) { evening(s).item(-hour).in("ann").fail(0).dismiss() }, "failing job ann", noAlarm},
+		"an item was being retried":       {func(s *state) { evening(s).item(-hour).in("ann").retry(1, hour).fail(0) }, "failing job ann", noAlarm},
+		"an item waited, and failed then": {func(s *state) { evening(s).item(-hour).in("ann").after(hour + minute).fail(0) }, "failing job ann", alarm},
+		"it had succeeded since": {func(s *state) {
+			j := evening(s)
+			j.item(-2 * hour).in("ann").fail(0)
+			j.item(-hour).in("ann").succeed(0)
+		}, "failing job ann", alarm},
+		"retention may have removed such a success": {func(s *state) {
+			j := evening(s)
+			j.item(-2 * hour).in("ann").fail(0)[0].isKept = true
+			j.state.Pruned = &store.Pruned{Any: nanos(-hour)}
+		}, "failing job ann", alarm},
+		"it had failed in another job": {func(s *state) {
+			evening(s)
+			s.job("other", &def{Handler: "other"}).item(-hour).in("ann").fail(0).dismiss()
+		}, "failing job ann", alarm},
+		"it had failed in an earlier job with that ID": {func(s *state) {
+			evening(s).item(-hour).in("ann").fail(0)[0].Generation = 0
+		}, "failing job ann", alarm},
+		"the last success was its own": {func(s *state) {
+			j := evening(s)
+			j.item(-hour).in("ann").retry(1, 2*hour).fail(0)
+			j.item(second).in("ann").succeed(0)
+		}, "failing job ann", alarm},
+		"one item of another group fails, too": {func(s *state) {
+			j := evening(s)
+			j.item(-hour).in("ann").fail(0)
+			j.item(minute).in("bob").fail(0)
+		}, "failing job", noAlarm},
+		"ten items of another group fail, too": {func(s *state) {
+			j := evening(s)
+			j.item(-hour).in("ann").fail(0)
+			j.items(10, 2*minute).in("bob").fail(0)
+			j.items(100, -minute).succeed(0)
+		}, "failing job", alarm + minute},
+	} {
+		rule(t, name, c.check)
+	}
+	for earlier, alarm := range map[string]stop{"fails": {found: "blocked job ann, failing job ann"}, "succeeds": {found: "blocked job ann", alarm: 2*hour + minute}} {
+		rule(t, fmt.Sprintf("a line waits behind a retry, and the item before %s", earlier), func(s *state) {
+			alarm.build = func(s *state) {
+				j := s.queue()
+				if before := j.item(-hour).in("ann"); earlier == "fails" {
+					before.fail(0)
+				} else {
+					before.succeed(0)
+				}
+				j.item(0).in("bob").succeed(0)
+				j.item(minute).in("ann").retry(1, day)
+				j.items(3, minute).in("ann").queueUp()
+			}
+			alarm.check(s)
+		})
+	}
+}
+
+func TestSchedulesOfAllGroupsFail(t *testing.T) {
+	build := func(s *state) (dead, other series) {
+		all := s.queue().customers(2)
+		all[0].run(-hour).fail(0)
+		all[1].run(-hour).succeed(minute)
+		all[0].run(0).fail(0)
+		return all[0], all[1]
+	}
+	rule(t, "one had failed before", stop{func(s *state) {
+		_, other := build(s)
+		other.run(0).fail(0)
+	}, "failing job", 2 * hour}.check)
+	rule(t, "the only one had failed before an item of another group succeeded", stop{func(s *state) {
+		j := s.queue()
+		j.customer("ann").ran(hour, "FF")
+		j.item(-minute).in("bob").succeed(0)
+	}, "failing job ann", noAlarm}.check)
+}
+
+func TestGroupThatWasFailingTurnsYellow(t *testing.T) {
+	s := newState(t)
+	j := s.queue()
+	j.item(-hour).in("ann").fail(0)
+	j.item(0).in("bob").succeed(0)
+	j.item(hour).in("ann").fail(0)
+	s.wantChange(day+hour, "failing job ann", "failing job ann (warning)")
+}
+
+func TestLineOfAFailingGroup(t *testing.T) {
+	// In each of four hours, ann has some items, and bob has 100. Those of ann fail one by one, from the first hour on.
+	build := func(s *state, inHour int, each time.Duration) {
+		j := s.queue()
+		for n := range 4 * inHour {
+			arrival := hour * time.Duration(n) / time.Duration(inHour)
+			if x := j.item(arrival).in("ann"); each*time.Duration(n+1) <= s.now {
+				x.after(each*time.Duration(n) - arrival).fail(each)
+			} else {
+				x.queueUp()
+			}
+		}
+		for n := range 400 {
+			j.item(hour * time.Duration(n) / 100).in("bob").succeed(0)
+		}
+	}
+	rule(t, "it is a small part of the day's work", func(s *state) {
+		s.now = 10 * hour
+		build(s, 20, 7*minute)
+		s.want(s.now, "failing job ann")
+	})
+	rule(t, "it is a large part, of which most still waits", func(s *state) {
+		s.now = 4 * hour
+		build(s, 40, 4*minute)
+		s.want(s.now, "failing job ann (alarm), behind job (alarm)").says(muchIsAffected)
+	})
+}
