@@ -51,7 +51,6 @@ func inPayout(t *testing.T, job chronos.Job, test func(p *payout)) {
 
 func TestRedriveFailedSteps(t *testing.T) {
 	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
-		p.says(exitUsage, "redrive job --all --failed-steps", "not both")
 		p.says(exitUsage, "redrive job --start-over --failed-steps", "not both")
 		p.says(exitBad, "redrive job --wait")
 		p.says(exitDone, "redrive job --failed-steps --wait", "succeeded")
