@@ -408,7 +408,8 @@ type run struct {
 	Attempts      []attempt `json:"attempts"` // those that have ended
 	HasCheckpoint bool      `json:"has_checkpoint"`
 	Sleeping      bool      `json:"sleeping"`
-	Steps         []step    `json:"steps"` // not in lists
+	Steps         []step    `json:"steps"`   // not in lists
+	Expired       bool      `json:"expired"` // not in lists
 }
 
 // runOf converts an execution of chronosclient. It fills only the fields for the report on a trigger or a redrive.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,13 +30,15 @@ func (b *bulk) addTo(cmd *cobra.Command, statuses []string, statusUsage string) 
 // isExecution reports whether an ID is that of an execution. Those of jobs have no colon.
 func isExecution(id string) bool { return strings.Contains(id, ":") }
 
-// check refuses arguments and flags that do not fit together. In particular, a filter is never ignored.
-func (b *bulk) check(args []string) error {
+// check refuses arguments and flags that do not fit together. In particular, a filter is never ignored. alsoForOne names
+// the filters that the command applies to a single run, too.
+func (b *bulk) check(args []string, alsoForOne ...string) error {
 	name := b.cmd.Name()
 	filters := b.given()
+	onlyForMany := slices.DeleteFunc(b.given(), func(flag string) bool { return slices.Contains(alsoForOne, flag) })
 	switch {
-	case !b.all && len(filters) > 0:
-		return usageError(fmt.Sprintf("--%s selects many runs, and needs --all", filters[0]))
+	case !b.all && len(onlyForMany) > 0:
+		return usageError(fmt.Sprintf("--%s selects many runs, and needs --all", onlyForMany[0]))
 	case !b.all && b.note != "":
 		return usageError("--note is kept for a change of many runs, and needs --all")
 	case !b.all && len(args) == 0:
@@ -67,7 +70,7 @@ type batch struct {
 	counts  runCounts
 	phases  *phases // set by cancel
 
-	needNeverRan, replaced, dismissed, unwanted int // see batchResult
+	needNeverRan, replaced, dismissed, unwanted, expired, expiredLeftOut int // see batchResult
 
 	// With --never-ran, a dismissal changes so many records, and leaves so many of the matched runs.
 	records, inCutRanges int
@@ -135,10 +138,22 @@ type batchResult struct {
 	Dismissed int `json:"dismissed,omitempty"`
 	// Unwanted is how many further records are left out, because no bulk repair runs them.
 	Unwanted int `json:"unwanted,omitempty"`
+	// Expired is how many of the matched runs of a redrive have expired.
+	Expired int `json:"expired,omitempty"`
+	// ExpiredLeftOut is how many further runs redrive leaves out because of --unexpired.
+	ExpiredLeftOut int `json:"expired_left_out,omitempty"`
 	// Phases is set by cancel.
 	Phases *phases `json:"phases,omitempty"`
 	// Unsuccessful is set by redrive --wait.
 	Unsuccessful *int `json:"unsuccessful,omitempty"`
+}
+
+// result returns the counts of a batch, before anything has changed.
+func (b batch) result() batchResult {
+	return batchResult{
+		Matched: b.matched.N, NeedNeverRan: b.needNeverRan, Replaced: b.replaced, Dismissed: b.dismissed, Unwanted: b.unwanted,
+		Expired: b.expired, ExpiredLeftOut: b.expiredLeftOut, Phases: b.phases,
+	}
 }
 
 // runsPreviewed is how many runs a dry run lists.
@@ -147,7 +162,9 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedNeverRan: b.needNeverRan, Unwanted: b.unwanted, Replaced: b.replaced, Dismissed: b.dismissed, Phases: b.phases})
+		result := b.result()
+		result.DryRun = true
+		return c.printJSON(result)
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err

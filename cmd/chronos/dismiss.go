@@ -25,6 +25,7 @@ runs". "chronos redrive" runs it only by its ID, or with --dismissed. A pause
 that it has caused stays. "chronos changes" says who has dismissed it.`,
 		Example: `  chronos dismiss mail --all --error-part "no such mailbox" --dry-run
   chronos dismiss payout --all --note "paid by hand"
+  chronos dismiss login-codes --all --expired
   chronos dismiss orders:0d5c2e6f0b1f8000-7k2m`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -163,7 +163,7 @@ func emptyListText(message string, cmd *cobra.Command, args []string) string {
 	filters := slices.Clone(args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch f.Name {
-		case "server", "dir", "token-file", "limit", "json", "verbose", "all", "wait", "raise-level", "note": // these are not filters
+		case "server", "dir", "token-file", "limit", "json", "verbose", "all", "wait", "raise-level", "note", "failed-steps": // these are not filters
 		default:
 			value := " " + strings.Trim(f.Value.String(), "[]")
 			if f.Value.Type() == "bool" {

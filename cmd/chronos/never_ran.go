@@ -37,6 +37,16 @@ func (a *api) countDueTimes(ctx context.Context, b *batch) error {
 	return err
 }
 
+// countSelected counts the runs that a query selects. With --never-ran, it counts due times instead of records.
+func (a *api) countSelected(ctx context.Context, query url.Values) (int, error) {
+	if query.Has("never_ran") {
+		n, err := a.countNeverRan(ctx, query)
+		return n.N, err
+	}
+	counts, err := a.countRuns(ctx, query, countMax)
+	return counts.total().N, err
+}
+
 // causesOf returns the lines of a dry run about errors. Work that never ran has none.
 func (a *api) causesOf(ctx context.Context, b batch) ([]string, error) {
 	if b.query.Has("never_ran") {
@@ -103,6 +113,9 @@ func (a *api) runsOf(ctx context.Context, x run) (int, error) {
 // followRange reports the redrive of a record that stands for n runs, and may wait for all of them.
 func (c *command) followRange(ctx context.Context, a *api, x run, n int, wait bool) error {
 	result := batchResult{Matched: n, Changed: n}
+	if x.Expired {
+		result.Expired = n
+	}
 	if err := c.reportRedriven(result, ""); err != nil {
 		return err
 	}

@@ -31,18 +31,30 @@ Due times that were skipped, missed or dropped run by the ID of their record, or
 with --all --never-ran. --all leaves out those that were skipped on purpose, and
 all runs of a schedule that was removed.
 
+A redrive also runs work that is past its job's Expires, and says how much.
+--unexpired leaves that work out; for one run that has expired, it fails.
+
+With --failed-steps, all failed steps run again. That is a risk: a step whose
+fallback has done the work runs too. --kept-steps selects the runs that a
+redrive without --failed-steps has not mended.
+
 With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
   chronos redrive orders:0d5c2e6f0b1f8000-7k2m
   chronos redrive reminders --all --since 1h --dry-run
   chronos redrive billing --all --never-ran --owed
+  chronos redrive login-codes --all --unexpired
+  chronos redrive payouts --all --kept-steps --failed-steps --dry-run
   chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed"),
-				notBoth(cmd, "all", "failed-steps"), notBoth(cmd, "start-over", "failed-steps"))
+			err := cmp.Or(f.check(args, "unexpired"), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed"),
+				notBoth(cmd, "never-ran", "failed-steps"), notBoth(cmd, "start-over", "failed-steps"))
 			if err != nil {
 				return err
+			}
+			if !f.unexpired && cmd.Flags().Changed("unexpired") {
+				return falseSwitchError("unexpired")
 			}
 			if f.all {
 				return explainOlderServer(c.redriveAll(cmd.Context(), &f, args))
@@ -54,7 +66,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 	cmd.Flags().BoolVar(&f.dismissed, "dismissed", false, "the dismissed runs instead of the others")
 	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
 	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
-	cmd.Flags().BoolVar(&f.failedSteps, "failed-steps", false, "repeat all failed steps, even one whose fallback has succeeded")
+	cmd.Flags().BoolVar(&f.failedSteps, "failed-steps", false, "repeat all failed steps, even a step whose fallback has done the work")
 	c.addRaiseLevel(cmd)
 	return cmd
 }
@@ -67,17 +79,23 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	}
 	defer a.close()
 	if !isExecution(id) {
-		failed, err := a.openFailures(ctx, id)
-		if err != nil {
+		if id, err = c.newestFailure(ctx, a, id, f.unexpired); err != nil {
 			return err
 		}
-		if len(failed) > 1 && !c.json {
-			c.warn("This is only the newest failed run. For all: chronos redrive %s --all --dry-run", id)
+	}
+	var before, x run
+	if f.unexpired {
+		if before, err = a.readUnexpired(ctx, id); err != nil {
+			return err
 		}
-		id = failed[0].ID
+	} else {
+		_ = a.get(ctx, "/executions/"+escaped(id), &before) // a caller who may not read the record can still redrive it
 	}
 	if f.dryRun {
-		return c.previewOne(ctx, a, id)
+		if err := c.previewOne(ctx, a, id); err != nil {
+			return err
+		}
+		return cmp.Or(c.reportExpiredRun(before), c.reportFailedStepsRisk(f.failedSteps))
 	}
 	body := map[string]any{}
 	if f.startOver {
@@ -86,10 +104,8 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	if f.failedSteps {
 		body["failed_steps"] = true
 	}
-	var before, x run
 	runs := 1
-	// A caller who may not read the record can still redrive it.
-	if a.get(ctx, "/executions/"+escaped(id), &before) == nil && before.neverRan() {
+	if before.neverRan() {
 		if runs, err = a.runsOf(ctx, before); err != nil {
 			return err
 		}
@@ -100,11 +116,39 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	if runs > 1 {
 		return c.followRange(ctx, a, before, runs, f.wait)
 	}
+	if err := c.reportExpiredRun(before); err != nil {
+		return err
+	}
+	x.Expired = before.Expired
 	how := "again"
 	if before.neverRan() {
 		how = "late"
 	}
 	return c.followRun(ctx, a, x, f.wait, fmt.Sprintf("%s runs %s for %s", x.Job, how, c.formatTime(cmp.Or(x.At, x.Due))))
+}
+
+// newestFailure returns the ID of the run that "chronos redrive JOB" repeats, and warns if the job has further ones.
+func (c *command) newestFailure(ctx context.Context, a *api, jobID string, unexpired bool) (string, error) {
+	failed, err := a.openFailures(ctx, jobID)
+	if err != nil {
+		return "", err
+	}
+	if len(failed) > 1 && !c.json {
+		flags := "--all"
+		if unexpired {
+			flags += " --unexpired"
+		}
+		c.warn("This is only the newest failed run. For all: chronos redrive %s %s --dry-run", jobID, flags)
+	}
+	return failed[0].ID, nil
+}
+
+// reportFailedStepsRisk tells a person in a dry run what --failed-steps risks, if that flag applies.
+func (c *command) reportFailedStepsRisk(applies bool) error {
+	if c.json || !applies {
+		return nil
+	}
+	return c.paragraph("With --failed-steps, a step whose fallback has done the work runs too. Check that the work of each failed step is still undone.", "")
 }
 
 // openFailures returns the failed runs of a job whose work no later run has done, newest first. "chronos redrive

@@ -28,31 +28,17 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return err
 	}
 	defer a.close()
-	selected, err := c.selectBatch(ctx, a, query, unsuccessful)
+	if f.failedSteps { // also in a dry run, which must not promise what the server would refuse
+		if err := a.requireRiskFilters(ctx, query.Get("job")); err != nil {
+			return err
+		}
+	}
+	selected, err := c.selectRedrivable(ctx, a, query)
 	if err != nil {
 		return err
 	}
-	if !selected.query.Has("ended_to") { // a time from --until is in the past, and so is bound enough
-		selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
-	}
-	if err := a.leaveOutSettled(ctx, &selected); err != nil {
-		return err
-	}
-	if selected.needNeverRan, err = a.countNeverRun(ctx, selected); err != nil {
-		return err
-	}
 	if f.dryRun {
-		causes, err := a.causesOf(ctx, selected)
-		if err != nil {
-			return err
-		}
-		if selected.needNeverRan > 0 {
-			causes = append(causes, neverRanText(selected.needNeverRan))
-		}
-		if err := c.preview(ctx, a, selected, causes); err != nil {
-			return err
-		}
-		return c.reportLeftOut(selected)
+		return c.previewRedrive(ctx, a, selected, f.failedSteps)
 	}
 	var watched watchedRuns
 	if f.wait {
@@ -60,7 +46,10 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 			return err
 		}
 	}
-	result := batchResult{Matched: selected.matched.N, NeedNeverRan: selected.needNeverRan, Replaced: selected.replaced, Dismissed: selected.dismissed, Unwanted: selected.unwanted}
+	if f.failedSteps {
+		selected.query = with(selected.query, "failed_steps", "true")
+	}
+	result := selected.result()
 	result.Changed, err = a.changeBatch(ctx, selected, ":redrive")
 	if err != nil {
 		return err
@@ -78,6 +67,46 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return c.printJSON(result)
 	}
 	return nil
+}
+
+// selectRedrivable returns the batch that a redrive makes of a query.
+func (c *command) selectRedrivable(ctx context.Context, a *api, query url.Values) (batch, error) {
+	b, err := c.selectBatch(ctx, a, query, unsuccessful)
+	if err != nil {
+		return b, err
+	}
+	if !b.query.Has("ended_to") { // a time from --until is in the past, and so is bound enough
+		b.query = with(b.query, "ended_to", timeParam(b.counts.At)) // only what was counted
+	}
+	if err := a.leaveOutSettled(ctx, &b); err != nil {
+		return b, err
+	}
+	if b.needNeverRan, err = a.countNeverRun(ctx, b); err != nil {
+		return b, err
+	}
+	err = a.countExpired(ctx, &b)
+	return b, err
+}
+
+// previewRedrive is the dry run of a batch. It names the risks of the redrive.
+func (c *command) previewRedrive(ctx context.Context, a *api, b batch, failedSteps bool) error {
+	causes, err := a.causesOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	if b.needNeverRan > 0 {
+		causes = append(causes, neverRanText(b.needNeverRan))
+	}
+	if err := c.preview(ctx, a, b, causes); err != nil {
+		return err
+	}
+	if err := c.reportExpired(b.expired); err != nil {
+		return err
+	}
+	if err := c.reportFailedStepsRisk(failedSteps && b.matched.N > 0); err != nil {
+		return err
+	}
+	return c.reportLeftOut(b)
 }
 
 // leaveOut removes from a batch the runs for which a filter of the API is true, and returns their number. It removes
@@ -140,6 +169,9 @@ func (c *command) reportLeftOut(b batch) (err error) {
 	if err == nil && b.unwanted > 0 {
 		err = c.paragraph(runsAre(count{N: b.unwanted})+" left out: skipped on purpose, backfilled, or of a schedule that is gone or has ended. To run one anyway, name its ID from: chronos runs -v", "")
 	}
+	if err == nil && b.expiredLeftOut > 0 {
+		err = c.paragraph(runsAre(count{N: b.expiredLeftOut})+` left out, because that work has expired. To give it up, use "chronos dismiss" with --expired.`, "")
+	}
 	return err
 }
 
@@ -172,7 +204,7 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	switch {
 	case c.json:
 		return nil
-	case r.Matched+r.Replaced+r.Dismissed+r.Unwanted == 0:
+	case r.Matched+r.Replaced+r.Dismissed+r.Unwanted+r.ExpiredLeftOut == 0:
 		return c.say("%s", emptyText)
 	}
 	text := runsAre(count{N: r.Changed}) + " redriven."
@@ -182,7 +214,10 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	if left := r.Matched - r.Changed - r.NeedNeverRan; left > 0 {
 		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(count{N: left}))
 	}
-	return c.paragraph(text, "")
+	if err := c.paragraph(text, ""); err != nil {
+		return err
+	}
+	return c.reportExpired(r.Expired)
 }
 
 // watchedRuns are runs whose ends a command waits for.
@@ -198,7 +233,7 @@ func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err e
 		return a.watchLate(ctx, query)
 	}
 	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
-	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced", "dismissed", "owed", "wanted"} {
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced", "dismissed", "owed", "wanted", "expired", "kept_steps"} {
 		w.query.Del(changing)
 	}
 	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first

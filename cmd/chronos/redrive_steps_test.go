@@ -60,6 +60,24 @@ func TestRedriveFailedSteps(t *testing.T) {
 	})
 }
 
+func TestRedriveFailedStepsOfASelection(t *testing.T) {
+	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
+		const risk = "a step whose fallback has done the work"
+		p.says(exitDone, "redrive --help", risk)
+		p.says(exitUsage, "redrive job --all --never-ran --failed-steps", "not both")
+		p.says(exitDone, "redrive job --all --dry-run", "!fallback")
+		p.says(exitDone, "redrive job --all --kept-steps --failed-steps", "no run matches job --kept-steps")
+		p.says(exitBad, "redrive job --all --wait")
+		p.says(exitDone, "runs --kept-steps", "1 failed")
+		p.says(exitBad, "redrive job --all --kept-steps --wait", "1 of 1 did not succeed")
+		p.says(exitDone, "redrive job --all --kept-steps --failed-steps --dry-run", "1 run is selected", risk)
+		p.says(exitDone, "redrive job --all --kept-steps --failed-steps --wait", "1 run succeeded")
+		if n := p.calls.Load(); n != 3 {
+			p.t.Errorf("%d calls of steps, want two for ann and one for bob", n)
+		}
+	})
+}
+
 // withoutFailedSteps renames the field, so that the server does not know it.
 type withoutFailedSteps struct{ http.RoundTripper }
 

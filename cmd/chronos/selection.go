@@ -34,12 +34,17 @@ type selection struct {
 	errorLike, errorPart     string
 	origin, dueFrom, dueTo   string
 	neverRan, owed           bool
+	expired, unexpired       bool
+	keptSteps                bool
 	due                      bool // only cancel has this flag
 	dismissed                bool // only redrive has this flag
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed", "never-ran", "owed", "origin", "due-from", "due-to"}
+var selectionFlags = []string{
+	"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed", "never-ran", "owed", "origin",
+	"due-from", "due-to", "expired", "kept-steps", "unexpired",
+}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -61,6 +66,9 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 		flags.StringVar(&s.origin, "origin", "", "only runs of this `ORIGIN`: schedule, trigger, backfill or follow")
 		flags.BoolVar(&s.neverRan, "never-ran", false, "only due times, and runs after other jobs, that were skipped, missed or dropped")
 		flags.BoolVar(&s.owed, "owed", false, "only what a finding counts: no later run has made up for it")
+		flags.BoolVar(&s.expired, "expired", false, "only unsuccessful runs that are past their job's Expires, and are neither owed nor of a backfill")
+		flags.BoolVar(&s.unexpired, "unexpired", false, "leave out the runs that --expired selects")
+		flags.BoolVar(&s.keptSteps, "kept-steps", false, "only runs that have failed again after a redrive that has not repeated their failed steps")
 	}
 	_ = cmd.RegisterFlagCompletionFunc("status", cobra.FixedCompletions(statuses, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -117,20 +125,29 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 
 // addSwitches adds the parameters for the flags that take no value.
 func (s *selection) addSwitches(query url.Values) error {
+	if err := notBoth(s.cmd, "expired", "unexpired"); err != nil {
+		return err
+	}
 	for _, f := range []struct {
 		isOn               bool
 		flag, param, value string
 	}{
 		{s.due, "due", "phase", "due"}, {s.dismissed, "dismissed", "dismissed", "true"},
 		{s.neverRan, "never-ran", "never_ran", "true"}, {s.owed, "owed", "owed", "true"},
+		{s.expired, "expired", "expired", "true"}, {s.unexpired, "unexpired", "expired", "false"},
+		{s.keptSteps, "kept-steps", "kept_steps", "true"},
 	} {
 		if f.isOn {
 			query.Set(f.param, f.value)
 		} else if s.cmd.Flags().Changed(f.flag) {
-			return usageError("--" + f.flag + "=false selects nothing; leave it out")
+			return falseSwitchError(f.flag)
 		}
 	}
 	return nil
+}
+
+func falseSwitchError(flag string) error {
+	return usageError("--" + flag + "=false selects nothing; leave it out")
 }
 
 // addEnds adds the parameters for --since and --until.

@@ -130,6 +130,7 @@ func (c *command) explainWait(ctx context.Context, a *api, id string) {
 // end. It prints the outcome, or unfinishedText if the run is still under way. If the run ended
 // without success, the returned error sets exit code 3.
 func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfinishedText string) (err error) {
+	hadExpired := x.Expired
 	if wait {
 		if x, err = c.waitForEnd(ctx, a, x); err != nil {
 			return err
@@ -139,6 +140,9 @@ func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfin
 		var whole map[string]any // fetched again, because x has only some of the fields
 		if err := a.get(ctx, "/executions/"+escaped(x.ID), &whole); err != nil {
 			return err
+		}
+		if hadExpired { // the server stops saying so once the run is redriven
+			whole["expired"] = true
 		}
 		if err := c.printJSON(whole); err != nil {
 			return err

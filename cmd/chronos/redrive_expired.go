@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+)
+
+// A redrive ignores Job.Expires. So the command says what of its selection has expired, and --unexpired leaves that out.
+
+// requireRiskFilters returns an error if the server lacks the filters expired and kept_steps. Such a server also shows
+// no execution as expired, and cannot repeat the failed steps of a selection. jobID may be empty; it is for a
+// user who may read only that job.
+func (a *api) requireRiskFilters(ctx context.Context, jobID string) error {
+	// No run is this old, so the server has nothing to search.
+	query := url.Values{"job": {jobID}, "expired": {"false"}, "to": {"1970-01-02T00:00:00Z"}, "limit": {"1"}}
+	return a.get(ctx, "/executions?"+query.Encode(), nil)
+}
+
+// countExpired counts the expired runs of a batch, or with --unexpired those that it leaves out. It counts none if the
+// server cannot tell.
+func (a *api) countExpired(ctx context.Context, b *batch) error {
+	n, err := a.countSelected(ctx, with(b.query, "expired", "true"))
+	switch {
+	case isUnknownCall(err):
+		return nil
+	case b.query.Get("expired") == "false":
+		b.expiredLeftOut = n
+	default:
+		b.expired = n
+	}
+	return err
+}
+
+// reportExpired tells a person how many of the selected runs have expired.
+func (c *command) reportExpired(n int) error {
+	if c.json || n == 0 {
+		return nil
+	}
+	verb := "have"
+	if n == 1 {
+		verb = "has"
+	}
+	return c.paragraph(fmt.Sprintf("%d of the selected runs %s expired. A redrive runs expired work, too, unless you add --unexpired.", n, verb), "")
+}
+
+// reportExpiredRun is reportExpired for a single run.
+func (c *command) reportExpiredRun(x run) error {
+	if c.json || !x.Expired {
+		return nil
+	}
+	return c.paragraph("This run has expired. A redrive runs expired work, too, unless you add --unexpired.", "")
+}
+
+// readUnexpired reads a run, and returns an error if it has expired or if the server cannot tell.
+func (a *api) readUnexpired(ctx context.Context, id string) (x run, err error) {
+	jobID, _, _ := strings.Cut(id, ":")
+	if err := a.requireRiskFilters(ctx, jobID); err != nil {
+		return x, err
+	}
+	if err := a.get(ctx, "/executions/"+escaped(id)+"?sync=true", &x); err != nil || !x.Expired {
+		return x, err
+	}
+	advice := "to give it up: chronos dismiss " + id
+	if a.hasPausedItsGroup(ctx, x) { // a dismissal leaves the pause
+		advice += "\nthen let its group go on: " + groupCommand("resume", x.Job, x.Group)
+	}
+	return x, fmt.Errorf("the run has expired, so nothing was redriven\n%s", advice)
+}
+
+// hasPausedItsGroup reports whether a run's group is known to wait for the repair of that run.
+func (a *api) hasPausedItsGroup(ctx context.Context, x run) (hasPaused bool) {
+	if x.Group == "" {
+		return false
+	}
+	pauses := a.list(ctx, jobPath(x.Job, ":paused-groups"), url.Values{"group": {x.Group}}, 1, new(bool))
+	err := eachItem(pauses, func(g pausedGroup) error {
+		hasPaused = g.Failure != nil && g.Failure.ID == x.ID
+		return nil
+	})
+	return err == nil && hasPaused
+}

@@ -1,0 +1,190 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+// logins is a service whose job "codes" sends login codes, which expire after an hour. Its gateway is down.
+type logins struct {
+	*terminal
+	s *troubles.Service
+
+	mu   sync.Mutex
+	down bool
+	sent []string // the payloads
+}
+
+func inLogins(t *testing.T, job chronos.Job, test func(l *logins)) {
+	t.Helper()
+	troubles.Play(t, chronos.Options{Logger: quiet}, func(s *troubles.Service) {
+		l := &logins{terminal: terminalOf(s.T, s.Scheduler), s: s, down: true}
+		l.width = 0
+		job.ID = "codes"
+		job.Expires = time.Hour
+		s.MustHandle(l.send)
+		s.MustPut(job)
+		test(l)
+	})
+}
+
+func (l *logins) send(_ context.Context, x chronos.Execution) error {
+	time.Sleep(time.Second)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.down {
+		return troubles.ErrRefused
+	}
+	l.sent = append(l.sent, string(x.Payload))
+	return nil
+}
+
+func (l *logins) mend() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.down = false
+}
+
+// request triggers n codes with a payload, each in its own group. It returns the ID of the last.
+func (l *logins) request(n int, payload string) (id string) {
+	for i := range n {
+		id = l.s.MustTrigger("codes", chronos.TriggerRequest{Group: fmt.Sprint(payload, i), Payload: []byte(payload)}).ID
+	}
+	l.s.Pass(time.Minute)
+	return id
+}
+
+// failOldAndNew leaves three failed codes that have expired and two that have not, and mends the gateway.
+func (l *logins) failOldAndNew() (oldID, newID string) {
+	oldID = l.request(3, "old")
+	l.s.Pass(2 * time.Hour)
+	newID = l.request(2, "new")
+	l.mend()
+	return oldID, newID
+}
+
+func (l *logins) hasSent(want ...string) {
+	l.t.Helper()
+	l.s.Pass(time.Minute)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Equal(slices.Sorted(slices.Values(l.sent)), want) {
+		l.t.Errorf("it has sent %q, want %q", l.sent, want)
+	}
+}
+
+func TestSelectionByExpiry(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		oldID, _ := l.failOldAndNew()
+		for _, name := range []string{"runs codes", "redrive codes --all", "dismiss codes --all"} {
+			l.says(exitUsage, name+" --expired --unexpired", "not both")
+			l.says(exitUsage, name+" --unexpired=false", "leave it out")
+		}
+		for _, line := range []string{"redrive codes --expired", "redrive codes --kept-steps", "dismiss " + oldID + " --unexpired"} {
+			l.says(exitUsage, line, "needs --all")
+		}
+		l.says(exitUsage, "redrive codes --unexpired=false", "leave it out")
+		l.says(exitDone, "runs codes --expired", "old0", "old2", "!new")
+		l.says(exitDone, "runs --status failed --status lost --unexpired", "new0", "new1", "!old")
+		l.says(exitDone, "redrive codes --all --owed --unexpired --dry-run", "2 runs are selected", "3 runs are left out, because that work has expired")
+		l.says(exitDone, "redrive codes --all --unexpired --dry-run --json", `"matched":2`, `"expired_left_out":3`, `!"expired"`)
+		l.says(exitDone, "dismiss codes --all --owed --expired --dry-run", "3 runs are selected")
+		l.says(exitDone, "redrive codes --all --owed --unexpired --wait", "2 runs are redriven", "2 runs succeeded")
+		l.says(exitDone, "dismiss codes --all --owed --expired", "3 runs are dismissed")
+		l.hasSent("new", "new")
+	})
+}
+
+func TestRedriveSaysHowMuchHasExpired(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		l.request(1, "new")
+		l.says(exitDone, "redrive codes --all --dry-run", "!expired")
+		l.says(exitDone, "redrive codes --all --dry-run --json", "!expired")
+		l.says(exitDone, "redrive codes --all --unexpired --dry-run", "!expired")
+		l.says(exitDone, "dismiss codes --all")
+		l.failOldAndNew()
+		l.says(exitDone, "redrive codes --all --dry-run", "5 runs are selected", "3 of the selected runs have expired", "--unexpired")
+		l.says(exitDone, "redrive codes --all --dry-run --json", `"matched":5`, `"expired":3`)
+		l.says(exitDone, "redrive codes --all --group old0 --json", `"changed":1`, `"expired":1`)
+		l.says(exitDone, "redrive codes --all", "4 runs are redriven", "2 of the selected runs have expired", "--unexpired")
+		l.hasSent("new", "new", "old", "old", "old")
+	})
+}
+
+func TestRedriveCountsExpiredDueTimes(t *testing.T) {
+	inLogins(t, chronos.Job{Schedule: chronos.Cron("30 * * * *")}, func(l *logins) {
+		l.says(exitDone, "pause codes")
+		l.s.Pass(5 * time.Hour)
+		l.says(exitDone, "resume codes")
+		l.says(exitDone, "redrive codes --all --never-ran --dry-run", "5 runs are selected", "of the selected runs have expired")
+	})
+}
+
+// A redriven run is not expired while it waits, so the wait must find it without that filter.
+func TestWaitForExpiredRuns(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		l.request(3, "old")
+		l.s.Pass(2 * time.Hour)
+		l.says(exitBad, "redrive codes --all --expired --wait", "3 of 3 did not succeed")
+		l.request(2, "new")
+		l.s.Pass(59*time.Minute - time.Second/2) // they expire while they run
+		l.says(exitBad, "redrive codes --all --unexpired --wait", "2 of 2 did not succeed")
+	})
+}
+
+func TestRedriveOfOneExpiredRun(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		oldID, newID := l.failOldAndNew()
+		for _, flags := range []string{"", " --dry-run", " --wait", " --json"} {
+			l.says(exitFailed, "redrive "+oldID+" --unexpired"+flags, "has expired", "nothing was redriven", "chronos dismiss "+oldID)
+		}
+		l.says(exitDone, "redrive "+newID+" --dry-run", "!expired")
+		l.says(exitDone, "redrive "+newID+" --unexpired --wait", "succeeded", "!expired")
+		l.says(exitDone, "redrive codes --unexpired --wait", "succeeded", "chronos redrive codes --all --unexpired --dry-run")
+		l.says(exitFailed, "redrive codes --unexpired", "chronos dismiss "+oldID)
+		l.hasSent("new", "new")
+		l.says(exitDone, "redrive "+oldID+" --dry-run", "This run has expired", "--unexpired")
+		l.says(exitDone, "redrive "+oldID+" --dry-run --json", `"expired":true`)
+		l.says(exitDone, "redrive "+oldID, "runs again", "This run has expired", "--unexpired")
+		l.says(exitDone, "redrive codes --wait --json", `"status":"succeeded"`, `"expired":true`)
+		l.hasSent("new", "new", "old", "old")
+	})
+}
+
+// withoutParams answers as a server that lacks some parameters.
+func withoutParams(next http.RoundTripper, names ...string) http.RoundTripper {
+	return roundTripper(func(r *http.Request) (*http.Response, error) {
+		at := slices.IndexFunc(names, r.URL.Query().Has)
+		if at < 0 {
+			return next.RoundTrip(r)
+		}
+		body := fmt.Sprintf(`{"status": 400, "code": "invalid", "detail": "%s is no parameter of this call"}`, names[at])
+		return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil
+	})
+}
+
+func TestExpiryOnAnOlderServer(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		_, newID := l.failOldAndNew()
+		l.transport = withoutParams(l.transport, "expired", "kept_steps", "failed_steps")
+		for _, line := range []string{
+			"runs --expired", "runs --unexpired --json", "runs --kept-steps", "dismiss codes --all --expired", "dismiss codes --all --kept-steps",
+			"redrive codes --all --unexpired", "redrive codes --all --kept-steps", "redrive codes --all --failed-steps",
+			"redrive codes --all --failed-steps --dry-run", "redrive codes --unexpired", "redrive " + newID + " --unexpired",
+		} {
+			l.says(exitFailed, line, "the server is older than this command")
+		}
+		l.hasSent()
+		l.says(exitDone, "redrive codes --all", "5 runs are redriven", "!expired")
+	})
+}
