@@ -336,6 +336,7 @@ type job struct {
 		Handler     string `json:"handler"`
 		Parallel    int    `json:"parallel"`
 		RunAtStart  bool   `json:"run_at_start"`
+		Expires     string `json:"expires"`
 		Concurrency struct {
 			Key string `json:"key"`
 		} `json:"concurrency"`
@@ -408,8 +409,9 @@ type run struct {
 	Attempts      []attempt `json:"attempts"` // those that have ended
 	HasCheckpoint bool      `json:"has_checkpoint"`
 	Sleeping      bool      `json:"sleeping"`
-	Steps         []step    `json:"steps"`   // not in lists
-	Expired       bool      `json:"expired"` // not in lists
+	Steps         []step    `json:"steps"`      // not in lists
+	Expired       bool      `json:"expired"`    // not in lists
+	KeptSteps     bool      `json:"kept_steps"` // not in lists
 }
 
 // runOf converts an execution of chronosclient. It fills only the fields for the report on a trigger or a redrive.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -179,6 +178,7 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 	resume := advice(groupCommand("resume", e.job.ID, g.Group))
 	x := g.Failure
 	isUnwanted, err := a.isUnwanted(ctx, x)
+	goOn := "Or let the group go on without the failed work."
 	switch {
 	case err != nil:
 		return err
@@ -189,8 +189,17 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 		e.addBlocker("group-paused", advice(groupCommand("end-group", e.job.ID, g.Group)), "%s, because EndGroup has not finished.", text)
 		return nil
 	case x != nil:
-		e.addBlocker("group-failed", advice("fix the cause, then: chronos redrive "+x.ID),
-			"%s, because a run has failed: %s A redrive puts it back at the head of the group, and ends the pause.", text, sentence(cmp.Or(firstLine(x.Error), x.Status)))
+		repair, err := a.repairOfListed(ctx, *x)
+		if err != nil {
+			return err
+		}
+		text += ", because a run has failed: " + sentence(errorText(*x))
+		if repair.run.Expired {
+			goOn = resumeAfterDismissal
+		} else {
+			text += " A redrive puts it back at the head of the group, and ends the pause."
+		}
+		e.addBlocker("group-failed", advice(repair.advice(afterFix, x.ID, "")), "%s", text)
 		added := &e.findings[len(e.findings)-1]
 		added.Execution = x.ID
 		added.Steps = x.Steps
@@ -207,9 +216,12 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 		e.addBlocker("group-paused", resume, "%s", sentence(text))
 		return nil
 	}
-	e.addFinding("group-resume", resume, "Or let the group go on without the failed work.")
+	e.addFinding("group-resume", resume, "%s", goOn)
 	return nil
 }
+
+// resumeAfterDismissal follows the advice to dismiss the failure that has paused a group.
+const resumeAfterDismissal = "A dismissal leaves the pause. Let the group go on without the expired work."
 
 // groupCommand returns a command for a group, which the user can paste into a shell.
 func groupCommand(name, jobID, group string) string {

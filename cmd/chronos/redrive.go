@@ -79,7 +79,7 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 	}
 	defer a.close()
 	if !isExecution(id) {
-		if id, err = c.newestFailure(ctx, a, id, f.unexpired); err != nil {
+		if id, err = c.newestFailure(ctx, a, id); err != nil {
 			return err
 		}
 	}
@@ -128,17 +128,21 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 }
 
 // newestFailure returns the ID of the run that "chronos redrive JOB" repeats, and warns if the job has further ones.
-func (c *command) newestFailure(ctx context.Context, a *api, jobID string, unexpired bool) (string, error) {
+func (c *command) newestFailure(ctx context.Context, a *api, jobID string) (string, error) {
 	failed, err := a.openFailures(ctx, jobID)
 	if err != nil {
 		return "", err
 	}
 	if len(failed) > 1 && !c.json {
-		flags := "--all"
-		if unexpired {
-			flags += " --unexpired"
+		e, err := a.readExpiry(ctx, jobID)
+		if err != nil {
+			return "", err
 		}
-		c.warn("This is only the newest failed run. For all: chronos redrive %s %s --dry-run", jobID, flags)
+		advice := "For all: chronos redrive " + jobID + " --all" + e.flag() + " --dry-run"
+		if e == unknownExpiry {
+			advice = "For the others: chronos runs " + jobID + " --failed --verbose"
+		}
+		c.warn("This is only the newest failed run. %s", advice)
 	}
 	return failed[0].ID, nil
 }

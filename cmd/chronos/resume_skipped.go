@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -22,6 +23,7 @@ type skipped struct {
 	Job     string `json:"job,omitempty"`
 	Group   string `json:"group,omitempty"`
 	endedTo time.Time
+	expires bool // one of its jobs has Expires
 }
 
 // skippedIn returns what the answer to a resume says about the pause of a group, or with "" about that of the job.
@@ -29,14 +31,15 @@ func (j job) skippedIn(group string) skipped {
 	s := j.Skipped
 	s.Job = j.ID
 	s.Group = group
+	s.expires = j.expires()
 	return s
 }
 
-// command returns the command that runs it.
-func (s skipped) command() string {
-	text := "chronos redrive"
+// command returns a command that selects it, such as "redrive".
+func (s skipped) command(name string) string {
+	text := "chronos " + name
 	if s.Group != "" {
-		text = groupCommand("redrive", s.Job, s.Group)
+		text = groupCommand(name, s.Job, s.Group)
 	} else if s.Job != "" {
 		text += " " + s.Job
 	}
@@ -48,6 +51,21 @@ func (s skipped) command() string {
 		text += " --until " + timeParam(s.endedTo)
 	}
 	return text
+}
+
+// query returns the parameters of the API that select what command does.
+func (s skipped) query() url.Values {
+	query := url.Values{"job": {s.Job}, "status": {"skipped"}, "from": {timeParam(s.From)}, "to": {timeParam(s.To)}}
+	if s.Group != "" {
+		query.Set("group", s.Group)
+	}
+	if !s.EndedFrom.IsZero() {
+		query.Set("ended_from", timeParam(s.EndedFrom))
+	}
+	if !s.endedTo.IsZero() {
+		query.Set("ended_to", timeParam(s.endedTo))
+	}
+	return query
 }
 
 // resumedMany is the result of resuming many jobs or groups.
@@ -69,6 +87,9 @@ func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) 
 		return nil
 	}
 	slices.SortFunc(pauses, func(a, b skipped) int { return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Group, b.Group)) })
+	if at := slices.IndexFunc(pauses, func(s skipped) bool { return s.expires }); at >= 0 && a.expiryOf(ctx, pauses[at].Job, true) == unknownExpiry {
+		return c.reportUnfiltered(ctx, a, pauses)
+	}
 	var wanted []skipped
 	for _, s := range pauses {
 		s.N -= s.Excused
@@ -76,25 +97,64 @@ func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) 
 			wanted = append(wanted, s)
 		}
 	}
-	return cmp.Or(c.reportWanted(ctx, a, wanted), c.reportExcused(pauses))
+	return cmp.Or(c.reportWanted(ctx, a, wanted), c.reportExcused(ctx, a, pauses))
+}
+
+// reportUnfiltered is reportSkipped for a server that cannot tell what has expired. It advises no redrive of a job with Expires.
+func (c *command) reportUnfiltered(ctx context.Context, a *api, pauses []skipped) error {
+	var lasting []skipped
+	runsOfJob := map[string]int{}
+	for _, s := range pauses {
+		if s.expires {
+			runsOfJob[s.Job] += s.N
+		} else {
+			lasting = append(lasting, s)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(runsOfJob)) {
+		if err := c.say("The pause has skipped %s of %s.", plural(runsOfJob[id], "run"), id); err != nil {
+			return err
+		}
+		if err := c.printAdvice(unknownExpiryAdvice(id)); err != nil {
+			return err
+		}
+	}
+	return c.reportSkipped(ctx, a, lasting...)
+}
+
+// printAdviceBelow prints a sentence, and a command in each line below it.
+func (c *command) printAdviceBelow(sentence string, commands []string) error {
+	err := c.say("%s", sentence)
+	for i := 0; i < len(commands) && err == nil; i++ {
+		err = c.printAdvice(commands[i])
+	}
+	return err
 }
 
 // reportExcused is reportSkipped for the runs that are not owed.
-func (c *command) reportExcused(pauses []skipped) error {
-	var ids []string
+func (c *command) reportExcused(ctx context.Context, a *api, pauses []skipped) error {
+	var redrives []string
 	runs := 0
 	for _, s := range pauses {
 		runs += s.Excused
-		ids = append(ids, s.ExcusedIDs...)
+		for _, id := range s.ExcusedIDs {
+			var x run
+			switch {
+			case !s.expires:
+				redrives = append(redrives, "chronos redrive "+id)
+			case a.get(ctx, "/executions/"+escaped(id), &x) != nil || !x.Expired: // nothing is owed, so an expired run needs no dismissal
+				redrives = append(redrives, "chronos redrive "+id+filteredExpiry.flag())
+			}
+		}
 	}
 	if runs == 0 {
 		return nil
 	}
-	err := c.say("The pause has skipped %s, for which nothing is owed. To run that anyway:", plural(runs, "run"))
-	for i := 0; i < len(ids) && err == nil; i++ {
-		err = c.printAdvice("chronos redrive " + ids[i])
+	text := "The pause has skipped " + plural(runs, "run") + ", for which nothing is owed."
+	if len(redrives) > 0 {
+		text += " To run that anyway:"
 	}
-	return err
+	return c.printAdviceBelow(text, redrives)
 }
 
 // reportWanted is reportSkipped for the runs that a bulk redrive takes.
@@ -110,15 +170,34 @@ func (c *command) reportWanted(ctx context.Context, a *api, pauses []skipped) er
 	if all.IsFloor {
 		runs = "over " + runs
 	}
-	if err := c.say("The pause has skipped %s. To make up for that:", runs); err != nil {
+	redrives, dismissals := a.repairsOfSkipped(ctx, pauses)
+	text := "The pause has skipped " + runs + "."
+	if len(redrives) > 0 {
+		text += " To make up for that:"
+	}
+	if err := c.printAdviceBelow(text, redrives); err != nil || len(dismissals) == 0 {
 		return err
 	}
+	return c.printAdviceBelow("To give up what has expired:", dismissals)
+}
+
+// repairsOfSkipped returns the commands that run what some pauses have skipped, and those that dismiss what has expired.
+func (a *api) repairsOfSkipped(ctx context.Context, pauses []skipped) (redrives, dismissals []string) {
 	for _, s := range pauses {
-		if err := c.printAdvice(s.command()); err != nil {
-			return err
+		if !s.expires {
+			redrives = append(redrives, s.command("redrive"))
+			continue
+		}
+		// The resume is done, so a failed count is no error. The redrive is safe without it.
+		expired, _ := a.countNeverRan(ctx, with(s.query(), "expired", "true"))
+		if expired.N < s.N || s.IsFloor {
+			redrives = append(redrives, s.command("redrive")+filteredExpiry.flag())
+		}
+		if expired.N > 0 {
+			dismissals = append(dismissals, s.command("dismiss")+" --expired")
 		}
 	}
-	return nil
+	return redrives, dismissals
 }
 
 // joinSkipped returns the sum of some pauses, with a selection that covers them all.
@@ -127,6 +206,7 @@ func joinSkipped(pauses []skipped) skipped {
 	for _, s := range pauses {
 		all.N += s.N
 		all.IsFloor = all.IsFloor || s.IsFloor
+		all.expires = all.expires || s.expires
 		if s.Job != all.Job {
 			all.Job = ""
 		}
@@ -143,8 +223,6 @@ func joinSkipped(pauses []skipped) skipped {
 
 // selectsNoMore reports whether the selection of joinSkipped is known to have nothing but the runs of its pauses.
 func (a *api) selectsNoMore(ctx context.Context, all skipped) bool {
-	n, err := a.countNeverRan(ctx, url.Values{
-		"job": {all.Job}, "status": {"skipped"}, "from": {timeParam(all.From)}, "to": {timeParam(all.To)}, "ended_to": {timeParam(all.endedTo)},
-	})
+	n, err := a.countNeverRan(ctx, all.query())
 	return err == nil && !all.IsFloor && n.count == all.count
 }

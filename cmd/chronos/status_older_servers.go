@@ -43,7 +43,9 @@ func (c *command) completeOlderOverview(ctx context.Context, a *api, o *overview
 		return err
 	}
 	rankKinds(o.kinds, findingsOfOlderKinds(o.kinds))
-	e.aboutLines(o.stuck)
+	if err := e.aboutLines(ctx, a, o.stuck); err != nil {
+		return err
+	}
 	e.aboutKinds(o.kinds)
 	if err := e.aboutJobsWithPausedGroups(ctx, a); err != nil {
 		return err

@@ -189,7 +189,9 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		e.aboutScheduler(cluster)
 		e.aboutPause()
 	}
-	e.aboutRun(x)
+	if err := e.aboutRun(ctx, a, x); err != nil {
+		return nil, err
+	}
 	if unwanted, err := a.isUnwanted(ctx, &x); err != nil {
 		return nil, err
 	} else if last := &e.findings[len(e.findings)-1]; unwanted && last.Do != noAdvice {
@@ -203,23 +205,28 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 	return e.findings, err
 }
 
-// aboutRun says where a run stands.
-func (e *explanation) aboutRun(x run) {
+// aboutRun says where a run stands. The run must have been read by its ID.
+func (e *explanation) aboutRun(ctx context.Context, a *api, x run) error {
+	repair, err := a.repairOf(ctx, x)
+	if err != nil {
+		return err
+	}
 	subject := "The " + e.command.subjectOf(x)
 	switch {
 	case !x.Final:
 		e.aboutUnfinished(x)
 	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced" && !x.Dismissed:
-		e.addFinding("failed", "fix the cause, then: chronos redrive "+x.ID, "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
+		e.addFinding("failed", repair.advice(afterFix, x.ID, ""), "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
 		e.findings[len(e.findings)-1].Output = x.lastLines()
 	case x.neverRan() && !x.Dismissed && x.Reason != "depth" && x.Reason != "max_runs":
-		e.addFinding(x.Status, "to run it now: chronos redrive "+x.ID, "%s never ran: %s", subject, sentence(outcomeText(x)))
+		e.addFinding(x.Status, repair.advice("to run it now: ", x.ID, ""), "%s never ran: %s", subject, sentence(outcomeText(x)))
 	default:
 		e.addFinding(x.Status, noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
 	}
 	last := &e.findings[len(e.findings)-1]
 	last.Execution = x.ID
 	last.Steps = x.Steps
+	return nil
 }
 
 // typicalUnfinished returns a few unfinished runs of a job or group: running ones, and then one for each thing that the

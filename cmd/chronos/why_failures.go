@@ -17,7 +17,8 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, k
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return err
 		}
-		e.aboutFailure(execution, keepsPayloads)
+		repair := runRepair{execution, a.expiryOf(ctx, e.job.ID, e.job.expires())}
+		e.aboutFailure(repair, keepsPayloads)
 	}
 	if n := e.job.State.Unrepaired; n > 1 || (n == 1 && len(failed) == 0) {
 		if err := e.aboutUnrepaired(ctx, a); err != nil {
@@ -34,7 +35,8 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, k
 // is normally "chronos redrive", which reuses the run's payload and due time. If the run had its own
 // payload and the scheduler does not keep those, the user must supply it again with "chronos
 // trigger".
-func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
+func (e *explanation) aboutFailure(repair runRepair, keepsPayloads bool) {
+	failed := repair.run
 	text := fmt.Sprintf("The %s %s", e.command.subjectOf(failed), failureVerb(failed))
 	if n := e.job.State.Failures; n > 1 {
 		text += fmt.Sprintf(", %d in a row", n)
@@ -42,13 +44,13 @@ func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
 	if failed.Error != "" {
 		text += ": " + firstLine(failed.Error)
 	}
-	advice := "fix the cause, then: chronos redrive " + e.job.ID + " --wait"
+	advice := repair.advice(afterFix, e.job.ID, " --wait")
 	switch {
 	case e.programStopped:
 		advice = noAdvice // both commands need a running program
 	case e.job.State.Unrepaired > 1 && keepsPayloads && (failed.HasPayload || failed.Group != ""):
 		advice = noAdvice // aboutUnrepaired has one for all
-	case failed.HasPayload && !keepsPayloads:
+	case failed.HasPayload && !keepsPayloads: // no job has Expires at that feature level
 		advice = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
 	}
 	e.addFinding("failed", advice, "%s", sentence(text))
@@ -76,9 +78,11 @@ func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	if err != nil {
 		return err
 	}
-	advice := "fix the cause, then: chronos redrive " + id + " --all --since 24h --dry-run"
-	if e.programStopped {
-		advice = noAdvice
+	advice := noAdvice
+	if !e.programStopped {
+		if advice, err = a.adviceOnRecentFailures(ctx, e.job); err != nil {
+			return err
+		}
 	}
 	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours ended without success.", plural(e.job.State.Unrepaired, "run"))
 	e.findings[len(e.findings)-1].Output = causes

@@ -21,8 +21,10 @@ func (e *explanation) aboutLinesOfJob(ctx context.Context, a *api) error {
 		return nil
 	}
 	notable, _, err := a.notableLines(ctx, e.job.ID, func(l line) bool { return l.isPoisoned() || l.isStuck() })
-	e.aboutLines(notable)
-	return err
+	if err != nil {
+		return err
+	}
+	return e.aboutLines(ctx, a, notable)
 }
 
 // aboutLineOfRun adds a finding about what blocks a run, if the run waits in one of the oldest lines of its job.
@@ -31,21 +33,26 @@ func (e *explanation) aboutLineOfRun(ctx context.Context, a *api, x run) error {
 		return nil
 	}
 	lines, err := a.lines(ctx, x.Job, true, pageMax)
-	e.aboutLines(slices.DeleteFunc(lines, func(l line) bool { return l.Group != x.Group || l.Node != "" || l.isHeld() }))
-	return err
+	if err != nil {
+		return err
+	}
+	return e.aboutLines(ctx, a, slices.DeleteFunc(lines, func(l line) bool { return l.Group != x.Group || l.Node != "" || l.isHeld() }))
 }
 
-func (e *explanation) aboutLines(lines []line) {
+func (e *explanation) aboutLines(ctx context.Context, a *api, lines []line) error {
 	for _, l := range firstLines(lines) {
-		e.aboutLine(l)
+		if err := e.aboutLine(ctx, a, l); err != nil {
+			return err
+		}
 	}
 	if others := len(lines) - linesShown; others > 0 {
 		e.addFinding("more-blocked", "chronos runs --status pending", "Runs are also held up in at least %s.", plural(others, "other group"))
 	}
+	return nil
 }
 
 // aboutLine names the run that a line waits for, and the commands that let the line go on.
-func (e *explanation) aboutLine(l line) {
+func (e *explanation) aboutLine(ctx context.Context, a *api, l line) error {
 	where := "job " + l.Job
 	if l.Group != "" {
 		where = fmt.Sprintf("group %q of %s", l.Group, l.Job)
@@ -54,12 +61,12 @@ func (e *explanation) aboutLine(l line) {
 	x := l.Blocker
 	if x == nil {
 		e.addFinding("group-behind", "chronos why "+l.Job, "%s.", text)
-		return
+		return nil
 	}
 	said := slices.IndexFunc(e.findings, func(f finding) bool { return f.Code == "group-failed" && f.Execution == x.ID })
 	if said >= 0 {
 		e.findings[said].Text += fmt.Sprintf(" Until then, %s waiting.", runsAre(count{N: l.Backlog}))
-		return
+		return nil
 	}
 	advice := func(command string) string {
 		if e.programStopped { // the commands need a running program
@@ -70,7 +77,9 @@ func (e *explanation) aboutLine(l line) {
 	at := len(e.findings)
 	switch {
 	case l.hasFailed():
-		e.addBlocker("blocked", advice("fix the cause, then: chronos redrive"), "%s, behind one that has failed: %s", text, sentence(errorText(*x)))
+		if err := e.aboutFailedBlocker(ctx, a, l, text); err != nil {
+			return err
+		}
 	case !l.isPoisoned():
 		e.addFinding("group-behind", "to see the one ahead: chronos why "+x.ID, "%s.", text)
 	default:
@@ -87,6 +96,24 @@ func (e *explanation) aboutLine(l line) {
 	if e.findings[at].Code == "blocked" {
 		e.findings[at].Output = x.restOfError()
 	}
+	return nil
+}
+
+// aboutFailedBlocker adds the findings about a line whose group a failure has paused. waiting describes the line.
+func (e *explanation) aboutFailedBlocker(ctx context.Context, a *api, l line, waiting string) error {
+	repair, err := a.repairOfListed(ctx, *l.Blocker)
+	if err != nil {
+		return err
+	}
+	advice := repair.advice(afterFix, l.Blocker.ID, "")
+	if e.programStopped { // the commands need a running program
+		advice = noAdvice
+	}
+	e.addBlocker("blocked", advice, "%s, behind one that has failed: %s", waiting, sentence(errorText(*l.Blocker)))
+	if repair.run.Expired && !e.programStopped {
+		e.addFinding("group-resume", groupCommand("resume", l.Job, l.Group), resumeAfterDismissal)
+	}
+	return nil
 }
 
 // endedAttempts returns the number of the newest attempt that has ended.

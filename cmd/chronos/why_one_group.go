@@ -133,7 +133,9 @@ func (e *explanation) aboutFailuresOfGroup(ctx context.Context, a *api, g groupS
 		if err := a.get(ctx, "/executions/"+escaped(id), &x); err != nil {
 			return err
 		}
-		e.aboutRun(x)
+		if err := e.aboutRun(ctx, a, x); err != nil {
+			return err
+		}
 	}
 	if len(g.failed) > 1 {
 		e.addFinding("failed-before", groupCommand("runs", e.job.ID, g.name)+" --failed --verbose", "It has earlier failures that did not run again.")
