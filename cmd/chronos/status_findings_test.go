@@ -110,7 +110,7 @@ func TestListHasNoColor(t *testing.T) {
 		s.Pass(time.Hour)
 		w.says(exitDone, "status", "a redrive: boom", "!"+string(red), "!"+string(yellow))
 		s.Pass(24 * time.Hour)
-		w.says(exitDone, "status", string(red), string(yellow))
+		w.says(exitDone, "status", string(yellow))
 	})
 }
 

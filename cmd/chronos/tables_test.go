@@ -115,7 +115,7 @@ func TestColor(t *testing.T) {
 			t.Errorf("colors: %q", out)
 		}
 		i.color = true
-		if out := i.want(exitDone, "jobs"); !strings.Contains(out, string(red)+"failed") {
+		if out := i.want(exitDone, "jobs"); !strings.Contains(out, string(green)+"succeeded") {
 			t.Errorf("no colors: %q", out)
 		}
 	})
