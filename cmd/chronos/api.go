@@ -332,11 +332,12 @@ type job struct {
 	InWords    string  `json:"schedule_in_words"`
 	Skipped    skipped `json:"skipped"` // in the answer to a resume
 	Definition struct {
-		Schedule    string `json:"schedule"`
-		Handler     string `json:"handler"`
-		Parallel    int    `json:"parallel"`
-		RunAtStart  bool   `json:"run_at_start"`
-		Expires     string `json:"expires"`
+		Schedule    string            `json:"schedule"`
+		Handler     string            `json:"handler"`
+		Parallel    int               `json:"parallel"`
+		RunAtStart  bool              `json:"run_at_start"`
+		Labels      map[string]string `json:"labels"`
+		Expires     string            `json:"expires"`
 		Concurrency struct {
 			Key string `json:"key"`
 		} `json:"concurrency"`

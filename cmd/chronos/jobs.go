@@ -25,7 +25,13 @@ func (c *command) jobsCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use: "jobs [TEXT]", Short: "List jobs",
-		Long: "List jobs, with when they run next and how they ran last.\n\nTEXT selects those that have it in their ID or description.",
+		Long: `List jobs, with when they run next and how they ran last.
+
+TEXT selects those that have it in their ID or description.
+
+Red means an alarm. An open failure is one that nobody has redriven or
+dismissed. This list counts those of the last 24 hours; "chronos status" has
+the older ones, too.`,
 		Example: `  chronos jobs
   chronos jobs --failing
   chronos jobs report --label 'team in (billing,crm),env!=test'
@@ -71,8 +77,12 @@ func (c *command) jobsCommand() *cobra.Command {
 			} else {
 				cluster = c.warnOfScheduler(cmd.Context(), a)
 			}
+			var found []finding
+			if c.color {
+				found, _ = a.findings(cmd.Context()) // they only choose the colors, and an older server has none
+			}
 			err = eachItem(items, func(j job) error {
-				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextRunCell(j, cluster), lastRunCell(j))
+				t.add(jobRow(j, cluster, found)...)
 				return nil
 			})
 			return c.printTable(t, explainOlderServer(err), emptyListText("no job", cmd, args), more)
@@ -239,14 +249,12 @@ func (c *command) printItems(items iter.Seq2[json.RawMessage, error], truncated 
 	return err
 }
 
-// toneOf returns the color of a status.
+// toneOf returns the color of a status. One failed run is no alarm, so none is red.
 func toneOf(status string) tone {
 	switch status {
 	case "succeeded":
 		return green
-	case "failed", "timed_out", "lost", "dropped":
-		return red
-	case "missed", "skipped", "canceled", "terminated":
+	case "failed", "timed_out", "lost", "dropped", "missed", "skipped", "canceled", "terminated":
 		return yellow
 	}
 	return plain

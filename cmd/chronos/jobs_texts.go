@@ -9,6 +9,14 @@ import (
 	"time"
 )
 
+// jobRow returns the row of "chronos jobs" for a job. Its troubles have the color of the most urgent finding about the
+// job or its kind. A finding about a kind may spare the job, so it does not color the job's ID.
+func jobRow(j job, cluster status, found []finding) []cell {
+	namesJob := func(f finding) bool { return f.Subject.Job == j.ID }
+	verdict := toneOfFirst(found, func(f finding) bool { return namesJob(f) || (f.isAboutKindOf(j) && !j.hasAlarmOff()) })
+	return []cell{{j.ID, toneOfFirst(found, namesJob)}, {text: scheduleOf(j)}, nextRunCell(j, cluster, verdict), lastRunCell(j, verdict)}
+}
+
 // scheduleOf says when a job runs.
 func scheduleOf(j job) string {
 	when := occasionsOf(j)
@@ -33,8 +41,8 @@ func occasionsOf(j job) (when []string) {
 }
 
 // nextRunCell says when a job runs next, or why it does not. s is the zero status if that is not known, as for a
-// directory.
-func nextRunCell(j job, s status) cell {
+// directory. verdict is the color of the job's troubles.
+func nextRunCell(j job, s status, verdict tone) cell {
 	state := j.State
 	next := state.NextDue
 	suffix := ""
@@ -54,9 +62,9 @@ func nextRunCell(j job, s status) cell {
 	case state.Paused:
 		return cell{"paused", yellow}
 	case s.lacks(j) != "":
-		return cell{"no node", red}
+		return cell{"no node", cmp.Or(verdict, yellow)}
 	case s.Trouble[j.ID] != "":
-		return cell{"blocked", red}
+		return cell{"blocked", cmp.Or(verdict, yellow)}
 	case state.PausedGroups > 0:
 		return cell{plural(state.PausedGroups, "group") + " paused", yellow}
 	case state.Retiring:
@@ -122,22 +130,26 @@ func needsText(handler string, labels map[string]string) string {
 }
 
 // lastRunCell says how and when a job's last run ended: "failed 5m ago, 3 in a row". Failures that this run hides
-// come first, because a narrow terminal cuts the end.
-func lastRunCell(j job) cell {
+// come first, because a narrow terminal cuts the end. verdict is the color of the job's troubles.
+func lastRunCell(j job, verdict tone) cell {
 	s := j.State
 	var parts []string
 	color := toneOf(s.LastStatus)
 	lastFailed := slices.Contains(unsuccessful, s.LastStatus)
+	if s.Unrepaired+s.Failures > 0 || s.Overdue {
+		color = verdict
+	} else if lastFailed { // it is dismissed
+		color = plain
+	}
 	switch {
 	case s.Unrepaired > s.Failures || (s.Unrepaired > 0 && !lastFailed):
-		parts = append(parts, fmt.Sprintf("%d failed in 24h", s.Unrepaired))
-		color = red
+		parts = append(parts, plural(s.Unrepaired, "open failure")+" in 24h")
+	case s.Failures == 1 && !lastFailed:
+		parts = append(parts, "failed before")
 	case s.Failures > 0 && !lastFailed:
-		parts = append(parts, fmt.Sprintf("%d failed before", s.Failures))
-		color = red
+		parts = append(parts, fmt.Sprintf("%d failed in a row", s.Failures))
 	case s.Failures == 0 && lastFailed:
 		parts = append(parts, "dismissed")
-		color = plain
 	}
 	if s.LastStatus != "" {
 		last := s.LastStatus + " " + fromNow(s.LastEnd)
@@ -151,7 +163,6 @@ func lastRunCell(j job) cell {
 	}
 	if s.Overdue {
 		parts = append(parts, "overdue")
-		color = red
 	}
 	if len(parts) == 0 {
 		return cell{"-", faint}

@@ -181,17 +181,10 @@ func (c *command) kindsTable(kinds []kind) *table {
 			failed = cell{text: percent(now.failed()+now.Retried, now.attempts())}
 		}
 		t.add(cell{text: k.Name}, cell{text: strconv.Itoa(k.Backlog)}, oldest, cell{text: k.endText()}, rate, failed,
-			cell{text: medianText(k.lately())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, k.finding.codeCell())
+			cell{text: medianText(k.lately())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, cell{k.finding.Code, k.finding.tone()})
 	}
 	t.removeEmpty()
 	return t
-}
-
-func yellowIf(needsLook bool) tone {
-	if needsLook {
-		return yellow
-	}
-	return plain
 }
 
 // endText says when the backlog of a kind ends, or why it does not.

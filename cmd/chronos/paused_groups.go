@@ -77,7 +77,7 @@ func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*t
 	return t, eachItem(items, func(g pausedGroup) error {
 		why := cell{text: g.PauseNote}
 		if x := g.Failure; x != nil {
-			why = cell{strings.TrimSuffix(x.Status+": "+firstLine(x.Error), ": "), red}
+			why = cell{strings.TrimSuffix(x.Status+": "+firstLine(x.Error), ": "), yellow}
 		}
 		t.add(cell{text: g.Group}, cell{text: c.formatTime(g.PausedAt)}, cell{text: g.PausedBy}, why)
 		return nil

@@ -78,7 +78,7 @@ func (c *command) printSchedules(ctx context.Context, a *api, jobID, group strin
 				asJob.State.Failures = 1
 			}
 		}
-		t.add(cell{text: g.Group}, cell{text: g.InWords}, nextRunCell(asJob, status{}), lastRunCell(asJob))
+		t.add(cell{text: g.Group}, cell{text: g.InWords}, nextRunCell(asJob, status{}, plain), lastRunCell(asJob, yellow))
 		return nil
 	})
 	return c.printTable(t, err, "no group of "+jobID+" has a schedule", more)

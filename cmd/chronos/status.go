@@ -106,8 +106,9 @@ func (o *overview) complete(ctx context.Context, a *api) error {
 	}
 	err := o.readWork(ctx, a, func(l line) bool { return findingOf(l) >= 0 })
 	for i, l := range o.lines {
-		at := findingOf(l)
-		o.lines[i].isOnList = at >= 0 && o.Findings[at].OnList
+		if at := findingOf(l); at >= 0 {
+			o.lines[i].finding = o.Findings[at]
+		}
 	}
 	rankKinds(o.kinds, o.Findings)
 	return err

@@ -95,14 +95,3 @@ func (c *command) printVerdict(found []finding) error {
 	}
 	return c.printFindings(list)
 }
-
-// codeCell shows the code of a finding in the color of its severity. The list has no color.
-func (f finding) codeCell() cell {
-	switch {
-	case f.Severity == string(findings.Critical):
-		return cell{f.Code, red}
-	case f.OnList:
-		return cell{f.Code, plain}
-	}
-	return cell{f.Code, yellow}
-}

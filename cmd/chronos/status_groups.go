@@ -22,7 +22,7 @@ type line struct {
 
 	whole json.RawMessage // as the API has it
 
-	isOnList bool // its finding is, so it has no color
+	finding finding // the most urgent, if it has one; it gives the line its color
 }
 
 // hasFailed reports whether the failure of its blocker has paused the group.
@@ -103,13 +103,11 @@ func distinctLines(lists ...[]line) (lines []line) {
 func (c *command) linesTable(lines, stuck []line) *table {
 	t := c.table([]string{"WAITS FOR", "JOB", "GROUP"}, "JOB", "GROUP", "NODE", "BACKLOG", "OLDEST", "WAITS FOR")
 	for _, l := range lines {
-		oldest := cell{shortDuration(time.Since(l.Since)), yellowIf(slices.ContainsFunc(stuck, l.is))}
-		blocker := l.blockerCell()
-		if l.isOnList {
-			oldest.tone = plain
-			blocker.tone = plain
+		oldest := cell{text: shortDuration(time.Since(l.Since))}
+		if slices.ContainsFunc(stuck, l.is) {
+			oldest.tone = l.finding.tone()
 		}
-		t.add(cell{text: l.Job}, cell{text: l.Group}, cell{text: l.Node}, cell{text: strconv.Itoa(l.Backlog)}, oldest, blocker)
+		t.add(cell{text: l.Job}, cell{text: l.Group}, cell{text: l.Node}, cell{text: strconv.Itoa(l.Backlog)}, oldest, l.blockerCell())
 	}
 	t.removeEmpty()
 	return t
@@ -124,9 +122,9 @@ func (l line) blockerCell() cell {
 	case x == nil:
 		return cell{text: "its turn"}
 	case l.hasFailed():
-		return cell{"a redrive: " + errorText(*x), red}
+		return cell{"a redrive: " + errorText(*x), l.finding.tone()}
 	case l.isPoisoned():
-		return cell{"a retry: " + errorText(*x), red}
+		return cell{"a retry: " + errorText(*x), l.finding.tone()}
 	case x.Status == "running":
 		return cell{text: "a run on node " + x.Node}
 	default:

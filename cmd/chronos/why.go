@@ -162,6 +162,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if state := j.State; state.Overdue {
 		e.addFinding("overdue", noAdvice, "It is overdue: it had to succeed by %s.", c.formatTime(state.SucceedBy))
 	}
+	e.aboutAlarmLabel()
 	if err := e.addVerdict(ctx, a, nil); err != nil {
 		return nil, err
 	}

@@ -84,7 +84,11 @@ func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 			return err
 		}
 	}
-	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours ended without success.", plural(e.job.State.Unrepaired, "run"))
+	verb := "are"
+	if e.job.State.Unrepaired == 1 {
+		verb = "is"
+	}
+	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours %s still open.", plural(e.job.State.Unrepaired, "failure"), verb)
 	e.findings[len(e.findings)-1].Output = causes
 	return nil
 }

@@ -22,8 +22,7 @@ func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ erro
 	}
 	hasCode := map[string]bool{}
 	for _, f := range all {
-		s := f.Subject
-		if s.Job == j.ID || (s.Job == "" && s.Kind != "" && s.Kind == j.State.Kind) {
+		if f.Subject.Job == j.ID || f.isAboutKindOf(j) {
 			found = append(found, f)
 			hasCode[f.Code] = true
 		}
