@@ -63,12 +63,12 @@ func TestNumbersOfFailuresSayWhatTheyCount(t *testing.T) {
 			s.Pass(10 * time.Hour)
 		}
 		w := terminalOf(s.T, s.Scheduler)
-		w.withoutFindings().says(exitDone, "why mail", "2 failures of the last 24 hours are still open")
+		w.withoutFindings().says(exitDone, "why mail", "2 failures of the last 24 hours are unrepaired")
 	})
 	var j job
 	j.State.LastStatus = "succeeded"
 	j.State.Unrepaired = 21
-	if text := lastRunCell(j, plain).text; !strings.HasPrefix(text, "21 open failures in 24h") {
+	if text := lastRunCell(j, plain).text; !strings.HasPrefix(text, "21 unrepaired in 24h") {
 		t.Error(text)
 	}
 	j.State.LastStatus = "skipped"

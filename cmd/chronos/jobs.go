@@ -29,9 +29,9 @@ func (c *command) jobsCommand() *cobra.Command {
 
 TEXT selects those that have it in their ID or description.
 
-Red means an alarm. An open failure is one that nobody has redriven or
-dismissed. This list counts those of the last 24 hours; "chronos status" has
-the older ones, too.`,
+Red means an alarm. A failure is unrepaired until somebody redrives or dismisses
+it. This list counts those of the last 24 hours; the findings of "chronos
+status" also count older ones.`,
 		Example: `  chronos jobs
   chronos jobs --failing
   chronos jobs report --label 'team in (billing,crm),env!=test'

@@ -143,7 +143,7 @@ func lastRunCell(j job, verdict tone) cell {
 	}
 	switch {
 	case s.Unrepaired > s.Failures || (s.Unrepaired > 0 && !lastFailed):
-		parts = append(parts, plural(s.Unrepaired, "open failure")+" in 24h")
+		parts = append(parts, fmt.Sprintf("%d unrepaired in 24h", s.Unrepaired))
 	case s.Failures == 1 && !lastFailed:
 		parts = append(parts, "failed before")
 	case s.Failures > 0 && !lastFailed:

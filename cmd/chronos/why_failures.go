@@ -88,7 +88,7 @@ func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	if e.job.State.Unrepaired == 1 {
 		verb = "is"
 	}
-	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours %s still open.", plural(e.job.State.Unrepaired, "failure"), verb)
+	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours %s unrepaired.", plural(e.job.State.Unrepaired, "failure"), verb)
 	e.findings[len(e.findings)-1].Output = causes
 	return nil
 }
