@@ -68,7 +68,7 @@ func testTrouble(t *testing.T, trouble troubles.Trouble) {
 			s.T.Fatalf("%+v", found)
 		}
 		f := found[0]
-		w.says(exitDone, "status", append(alternatives(f.Repair), f.Text, f.Error, "!Nothing needs attention", "!"+troubles.Payload)...)
+		w.says(exitDone, "status", append(alternatives(f.Repair), f.Text, firstLine(f.Error), "!Nothing needs attention", "!"+troubles.Payload)...)
 		w.whyAgrees(f)
 		w.showsUrgency(f, trouble.Urgency)
 		if f.Subject.Kind != "" {

@@ -18,7 +18,7 @@ func (w *terminal) whyAgrees(f chronos.Finding) {
 	for subject, name := range map[string]string{s.Job: s.Job, s.Execution: s.Execution, s.Job + " --group " + s.Group: s.Group} {
 		if name != "" {
 			repair := strings.TrimPrefix(f.Repair, "chronos why "+subject)
-			w.says(exitDone, "why "+subject, append(alternatives(repair), f.Text, f.Error, "!Nothing keeps")...)
+			w.says(exitDone, "why "+subject, append(alternatives(repair), f.Text, firstLine(f.Error), "!Nothing keeps")...)
 		}
 	}
 }
