@@ -70,7 +70,12 @@ func (l *look) followsFlood() bool { return l.age(l.finder.floodAt).Abs() < look
 func (l *look) trimBookmarks() {
 	rank := map[Subject]int{}
 	if l.hasOverflowed {
-		for _, f := range verdict(l.found, l.isCut) {
+		copies := make([]*Finding, len(l.found)) // a verdict changes its findings, and a later caller may see fewer jobs
+		for i, f := range l.found {
+			one := *f
+			copies[i] = &one
+		}
+		for _, f := range verdict(copies, l.isCut) {
 			rank[Subject{Job: f.Subject.Job, Group: f.Subject.Group}] = -1
 		}
 	}

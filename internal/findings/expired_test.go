@@ -33,11 +33,35 @@ func TestExpiredItems(t *testing.T) {
 		j := expiring(s)
 		j.items(5, -day).expire()
 		j.items(200, -5*hour).succeed(0)
-		j.items(15, -3*hour).after(3 * hour).expire()
-		newest := j.items(15, -3*hour).after(3*hour + minute).expire()
+		j.items(15, -hour).after(hour).expire()
+		newest := j.items(15, -hour).after(hour + minute).expire()
 		f := s.want(2*minute, "dropped job (alarm)").says("30 items of job job expired").began(0).names(newest[14:]).omits("redrive")
 		f.advises("chronos dismiss job --all --origin trigger --status missed --expired")
 		f.check(*f.Selection.Expired, "a selection of", "expired items")
+	})
+	rule(t, "the rest of a batch is weighed against the batch", func(s *state) {
+		j := s.job("job", &def{Expires: int64(4 * hour)})
+		for n := range 180 {
+			j.item(0).after(time.Duration(n) * minute).succeed(0)
+		}
+		j.items(20, 0).after(4 * hour).expire()
+		s.want(4*hour+minute, "")
+	})
+	rule(t, "what is on its way to expire counts, too", func(s *state) {
+		j := s.job("job", &def{Expires: int64(4 * hour)})
+		for n := range 9 * 60 {
+			switch x := j.item(time.Duration(n) * minute); {
+			case n >= 5*60:
+			case n%3 == 0:
+				x.after(4 * hour).expire()
+			default:
+				x.after(4 * hour).succeed(0)
+			}
+		}
+		s.now = 9 * hour
+		if found, err := s.finder.Find(nil); err != nil || found[0].Code != string(Dropped) || found[0].Severity != string(Critical) {
+			t.Errorf("the findings are %+v, %v", found, err)
+		}
 	})
 	rule(t, "they count together with failures", func(s *state) {
 		j := expiring(s)

@@ -3,7 +3,6 @@ package findings
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -28,14 +27,18 @@ func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
 			j.item(-2 * hour).in("ann").fail(0)
 			j.item(-hour).in("ann").succeed(0)
 		}, "failing job ann", alarm},
-		"retention may have removed such a success": {func(s *state) {
-			j := evening(s)
-			j.item(-2 * hour).in("ann").fail(0)[0].isKept = true
-			j.state.Pruned = &store.Pruned{Any: nanos(-hour)}
-		}, "failing job ann", alarm},
 		"it had failed in another job": {func(s *state) {
 			evening(s)
 			s.job("other", &def{Handler: "other"}).item(-hour).in("ann").fail(0).dismiss()
+		}, "failing job ann", alarm},
+		"it has had many items in another job since": {func(s *state) {
+			evening(s).item(-hour).in("ann").fail(0)
+			s.job("other", &def{Handler: "other"}).items(recordsWeighed, -minute).in("ann").succeed(0)
+		}, "failing job ann", noAlarm},
+		"more items have been canceled since than a look reads": {func(s *state) {
+			j := evening(s)
+			j.item(-hour).in("ann").fail(0)
+			j.items(recordsWeighed, -minute).in("ann").end(store.Status_STATUS_CANCELED, 0)
 		}, "failing job ann", alarm},
 		"it had failed in an earlier job with that ID": {func(s *state) {
 			evening(s).item(-hour).in("ann").fail(0)[0].Generation = 0
@@ -89,6 +92,13 @@ func TestSchedulesOfAllGroupsFail(t *testing.T) {
 		_, other := build(s)
 		other.run(0).fail(0)
 	}, "failing job", 2 * hour}.check)
+	rule(t, "all had failed before an item succeeded", stop{func(s *state) {
+		j := s.queue()
+		for _, c := range j.customers(2) {
+			c.ran(day, "FF")
+		}
+		j.item(-hour).succeed(0)
+	}, "failing job", 2 * hour}.check)
 	rule(t, "the only one had failed before an item of another group succeeded", stop{func(s *state) {
 		j := s.queue()
 		j.customer("ann").ran(hour, "FF")
@@ -103,32 +113,4 @@ func TestGroupThatWasFailingTurnsYellow(t *testing.T) {
 	j.item(0).in("bob").succeed(0)
 	j.item(hour).in("ann").fail(0)
 	s.wantChange(day+hour, "failing job ann", "failing job ann (warning)")
-}
-
-func TestLineOfAFailingGroup(t *testing.T) {
-	// In each of four hours, ann has some items, and bob has 100. Those of ann fail one by one, from the first hour on.
-	build := func(s *state, inHour int, each time.Duration) {
-		j := s.queue()
-		for n := range 4 * inHour {
-			arrival := hour * time.Duration(n) / time.Duration(inHour)
-			if x := j.item(arrival).in("ann"); each*time.Duration(n+1) <= s.now {
-				x.after(each*time.Duration(n) - arrival).fail(each)
-			} else {
-				x.queueUp()
-			}
-		}
-		for n := range 400 {
-			j.item(hour * time.Duration(n) / 100).in("bob").succeed(0)
-		}
-	}
-	rule(t, "it is a small part of the day's work", func(s *state) {
-		s.now = 10 * hour
-		build(s, 20, 7*minute)
-		s.want(s.now, "failing job ann")
-	})
-	rule(t, "it is a large part, of which most still waits", func(s *state) {
-		s.now = 4 * hour
-		build(s, 40, 4*minute)
-		s.want(s.now, "failing job ann (alarm), behind job (alarm)").says(muchIsAffected)
-	})
 }

@@ -173,7 +173,7 @@ func (l *look) awaitsNextRuns(j *job) bool {
 // unrepaired returns the finding about the failures of a job that need a repair.
 func (l *look) unrepaired(j *job) *Finding {
 	t := &j.failed
-	f := &Finding{Code: Failing, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern, kindHasExpires: j.kind.hasExpires}
+	f := &Finding{Code: Failing, Subject: t.subject, Since: timeOf(t.first), Error: t.error, pattern: t.pattern}
 	f.isPast = t.last < j.state.LastSuccess
 	if len(t.groups) == 1 && t.ungrouped == 0 {
 		f.Subject.Group = t.group
@@ -199,10 +199,10 @@ func (l *look) unrepaired(j *job) *Finding {
 	if j.heavyHarms&failed != 0 {
 		f.Text = withRemark(f.Text, muchIsAffected)
 	}
-	f.Repair = r.after(fixCause, r.redriveOrDismiss())
+	f.Repair = r.withFirstStep(fixCause, r.redriveOrDismiss())
 	if t.hasOtherErrors {
 		f.pattern = ""
-		f.Repair = r.after(fixCauses, r.redriveOrDismiss())
+		f.Repair = r.withFirstStep(fixCauses, r.redriveOrDismiss())
 	}
 	return f
 }

@@ -45,8 +45,6 @@ func (f *Finding) harm() harm {
 type casualty struct {
 	harm         harm
 	began, ended int64 // ended is the present while it is retried
-	arrived      int64 // before began if it has waited
-	isBackdated  bool  // see backdateLines
 	mayRecover   bool  // it has not been retried for long
 	isOwnRun     bool  // see execution.isOwnRun
 	group        string
@@ -71,14 +69,7 @@ func (l *look) noteCasualty(x *execution, h harm) {
 		c.began = x.beginning()
 	}
 	c.group = x.Group
-	c.arrived = c.began
-	if x.AttemptsBeforeRedrive == 0 { // a redrive has not waited since then
-		c.arrived = x.beginning()
-	}
 	c.isGroupRun = store.IsGroupRun(x.Execution)
-	if h == expired { // its wait is part of the trouble, but the work is lost only at the end
-		c.began = c.ended
-	}
 	j.addCasualty(x.key, c)
 }
 
@@ -105,7 +96,7 @@ func (l *look) noteStuckSchedule(f *Finding, x *execution, since int64) {
 }
 
 // A streak sums up the executions that have begun after their job's last success, and fail. Those of groups that were
-// failing before count only in firstEnd, and in schedules if another schedule fails, too.
+// failing before count only in firstEnd.
 type streak struct {
 	count     int
 	harms     harm
@@ -126,22 +117,21 @@ func (l *look) streakOf(j *job) (s streak) {
 		})
 	}
 	l.findFailingGroups(j, lastSuccess)
-	schedules := map[string]bool{}
-	hasNewSchedule := false
-	for _, c := range j.failuresSince(lastSuccess) {
-		if c.isGroupRun {
-			schedules[c.group] = true
-		}
-		if s.count < many && l.wasFailing(j, c.group) { // beyond many, the answer changes nothing
+	failures := j.failuresSince(lastSuccess)
+	schedules := countSchedules(failures)
+	// The reads for wasFailing are worthwhile only where its answer can change the verdict.
+	mayProveStop := len(failures) >= several || schedules >= max(int(j.state.GroupSchedules), 1)
+	j.failingGroups.areAll = schedules >= max(int(j.state.GroupSchedules), 2)
+	var counted []casualty
+	for _, c := range failures {
+		if mayProveStop && s.count < many && l.wasFailing(j, c.group) {
 			s.noteEnd(c)
 			continue
 		}
 		s.add(c)
-		hasNewSchedule = hasNewSchedule || c.isGroupRun
+		counted = append(counted, c)
 	}
-	if hasNewSchedule {
-		s.schedules = len(schedules)
-	}
+	s.schedules = countSchedules(counted)
 	if at := j.failed.lostLastRunAt; at != 0 {
 		s.add(casualty{harm: failed, began: at, ended: at, isOwnRun: true})
 	}
@@ -163,6 +153,17 @@ func (j *job) failuresSince(success int64) (all []casualty) {
 	}
 	slices.SortFunc(all, func(a, b casualty) int { return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.group, b.group)) })
 	return all
+}
+
+// countSchedules counts the groups whose scheduled runs are among some casualties.
+func countSchedules(all []casualty) int {
+	groups := map[string]bool{}
+	for _, c := range all {
+		if c.isGroupRun {
+			groups[c.group] = true
+		}
+	}
+	return len(groups)
 }
 
 func (s *streak) add(c casualty) {

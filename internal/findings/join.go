@@ -135,9 +135,9 @@ func (f *Finding) repairOfAll(alike []*Finding) string {
 	case first.Code == Failing && first.Subject.Execution != "":
 		r := f.repairMany(failuresOf(alike), risksOfAll(alike))
 		if first.pattern == "" { // nobody should dismiss errors that they have not seen
-			return r.after(fixCauses, r.settle())
+			return r.withFirstStep(fixCauses, r.settle())
 		}
-		return r.after(fixCause, r.redriveOrDismiss())
+		return r.withFirstStep(fixCause, r.redriveOrDismiss())
 	case first.Code == AttemptsFailing || first.Code == Stalled || first.isRetried:
 		return "fix the cause, then: chronos retry " + all + " --all"
 	case first.Code == Hung:

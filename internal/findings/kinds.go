@@ -13,14 +13,14 @@ import (
 type kind struct {
 	name string
 	kinds.Present
-	isExplained  bool // a rule about one of its jobs has judged why its work waits
-	jobsRetrying int  // jobs that have not succeeded since an attempt that will be retried
+	isExplained   bool // a rule about one of its jobs has judged why its work waits
+	jobsRetrying  int  // jobs that have not succeeded since an attempt that will be retried
+	mutedRetrying int  // of those
 
 	// These describe the jobs that the look has met.
-	hasExpires     bool
-	hasMutedLosses bool
-	hasMutedWork   bool   // that is unfinished
-	unmuted        []*job // with unfinished work
+	hasMutedRetries bool
+	hasMutedWork    bool   // that is unfinished
+	unmuted         []*job // with unfinished work
 
 	// These are nil until they are needed.
 	growth   *float64
@@ -133,8 +133,13 @@ func (l *look) subjectOfKind(k *kind) Subject {
 	return Subject{Kind: k.name}
 }
 
-// mostAttemptsFail reports whether most attempts of a kind have led to a retry in the last minutes.
-func (l *look) mostAttemptsFail(k *kind) bool {
+// mostAttemptsFail reports whether most attempts of a job's kind have led to a retry in the last minutes. If those may be of
+// muted jobs, they say nothing about the others.
+func (l *look) mostAttemptsFail(j *job) bool {
+	k := j.kind
+	if k.hasMutedRetries && !j.isMuted {
+		return false
+	}
 	if k.mostFail == nil {
 		recent, err := k.LastMinutes(l.r)
 		l.noteRead(err)
@@ -144,9 +149,13 @@ func (l *look) mostAttemptsFail(k *kind) bool {
 	return *k.mostFail
 }
 
-// hasOutage reports whether the attempts of a kind fail in many jobs, of which each may have only one execution.
-func (l *look) hasOutage(k *kind) bool {
-	return k.jobsRetrying >= outageAttempts && (2*k.jobsRetrying > int(k.Counts[store.TallyJobs]) || l.mostAttemptsFail(k))
+// hasOutage reports whether the attempts of a job's kind fail in many jobs, of which each may have only one execution.
+func (l *look) hasOutage(j *job) bool {
+	retrying := j.kind.jobsRetrying
+	if !j.isMuted {
+		retrying -= j.kind.mutedRetrying
+	}
+	return retrying >= outageAttempts && (2*retrying > int(j.kind.Counts[store.TallyJobs]) || l.mostAttemptsFail(j))
 }
 
 // usualOfKind returns how long the long attempts of a kind took in the last week. It leaves out as many of the longest as

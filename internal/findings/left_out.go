@@ -158,7 +158,7 @@ func (l *look) checkDropped(j *job) {
 	r := f.repairMany(bridge.Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}, t.risks)
 	f.Repair = r.redriveOrDismiss()
 	if t.reason == store.Reason_REASON_OVERLAP {
-		f.Repair = r.after("set Job.Parallel", f.Repair)
+		f.Repair = r.withFirstStep("set Job.Parallel", f.Repair)
 	}
 	l.add(f)
 }

@@ -14,14 +14,15 @@ type look struct {
 	node   Node
 	now    int64
 
-	r           *store.Reader
-	err         error // of the first read that has failed; the rules take such a record for a missing one
-	cost        int   // see listBudget
-	missing     ledger.MissingFinder
-	kinds       map[uint32]*kind // empty while work is not counted by kind
-	kindsByName map[string]*kind
-	jobs        map[string]*job
-	checked     map[string]bool // IDs of executions, which several lists may lead to
+	r            *store.Reader
+	err          error // of the first read that has failed; the rules take such a record for a missing one
+	cost         int   // see listBudget
+	costOfGroups int   // see hadFailedLast
+	missing      ledger.MissingFinder
+	kinds        map[uint32]*kind // empty while work is not counted by kind
+	kindsByName  map[string]*kind
+	jobs         map[string]*job
+	checked      map[string]bool // IDs of executions, which several lists may lead to
 
 	obligations   ledger.Obligations
 	keyHeldSince  map[string]int64 // by concurrency key: the start of its oldest attempt
@@ -60,7 +61,6 @@ func (l *look) checkWork(r *store.Reader) error {
 		if j != nil {
 			l.checkLoad(j)
 			j.streak = l.streakOf(j)
-			l.backdateLines(j)
 			j.noteMuting()
 		}
 	}
@@ -74,6 +74,7 @@ func (l *look) checkWork(r *store.Reader) error {
 		l.checkBacklog(k)
 		l.checkPace(k)
 	}
+	l.checkKindsForExpires()
 	l.setBeginnings()
 	l.judge(l.found[ofNode:])
 	l.checkRun()
@@ -195,7 +196,6 @@ func (l *look) job(id string) *job {
 	if j.kind == nil {
 		j.kind = &kind{}
 	}
-	j.kind.hasExpires = j.kind.hasExpires || j.def.Expires > 0
 	l.jobs[id] = j
 	return j
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A scale names the jobs that are weighed together. Muted jobs are weighed too, because some findings need a heavy loss.
-type scale struct {
+// A weighedSet names the jobs that are weighed together. Muted jobs are weighed too, because some findings need a heavy loss.
+type weighedSet struct {
 	kind    string
 	isMuted bool
 }
@@ -18,10 +18,10 @@ type scale struct {
 // weighLosses finds the jobs that lose much of their work. The state counts successes only by kind. There the successes
 // of one job can outweigh the losses of another, so for jobs that share their kind, it also reads the newest records.
 func (l *look) weighLosses() {
-	harmed := map[scale][]*job{}
+	harmed := map[weighedSet][]*job{}
 	for _, j := range l.jobs {
 		if j != nil && j.hasLosses() {
-			on := scale{j.kind.name, j.isMuted}
+			on := weighedSet{j.kind.name, j.isMuted}
 			harmed[on] = append(harmed[on], j)
 		}
 	}
@@ -30,8 +30,12 @@ func (l *look) weighLosses() {
 	}
 	for on, jobs := range harmed {
 		k := jobs[0].kind
-		if k.name != "" && (!on.isMuted || k.hasOneJob()) && mayHaveLostMany(jobs) {
-			l.weigh(l.resultsOfKind(k, jobs), jobs)
+		switch {
+		case k.name == "" || !mayHaveLostMany(jobs):
+		case !on.isMuted:
+			l.weigh(l.resultsOfKind(k, jobs, harmed[weighedSet{on.kind, true}]), jobs)
+		case k.hasOneJob():
+			l.weigh(l.resultsOfKind(k, jobs, nil), jobs)
 		}
 		if !k.hasOneJob() {
 			for _, j := range worstOf(jobs) {
@@ -43,7 +47,7 @@ func (l *look) weighLosses() {
 
 // lookBesideFlood completes the casualties of a few jobs from their own records. Among a flood of failures, a look meets
 // only some of the others.
-func (l *look) lookBesideFlood(harmed map[scale][]*job) {
+func (l *look) lookBesideFlood(harmed map[weighedSet][]*job) {
 	var beside []*job
 	for on, jobs := range harmed {
 		if len(jobs) < many && !on.isMuted {
@@ -126,8 +130,8 @@ func (l *look) weigh(t *timeline, jobs []*job) {
 		if timeout > 0 && takes >= timeout && l.age(t.newest.ended) < weighedSpan {
 			undecided += j.running
 		}
-		if t.newest.isBackdated {
-			undecided += int(j.state.Queued)
+		if t.newest.harm == expired && l.age(t.newest.ended) < weighedSpan {
+			undecided += j.unfinished()
 		}
 	}
 	harmed := sum.harmed + min(undecided, int(float64(sum.harmed)*float64(max(takes, shortPatience))/float64(weighedSpan)))
@@ -178,13 +182,17 @@ func (l *look) resultsOfJob(j *job) *timeline {
 
 // resultsOfKind takes the successes from the activity of a kind, and the losses from the casualties of its jobs.
 //
-// The activity has the losses too, but knows of no repair. So those count only where the casualties are incomplete.
-func (l *look) resultsOfKind(k *kind, jobs []*job) *timeline {
+// The activity has the losses too, but knows of no repair. So those count only where the casualties are incomplete, and where
+// those of the muted jobs are known, and can be taken out.
+func (l *look) resultsOfKind(k *kind, jobs, mutedJobs []*job) *timeline {
 	t := l.newTimeline()
-	var unread unread
-	if !k.hasMutedLosses || k.hasOneJob() { // the activity does not say whose its losses are
-		unread = l.unreadOf(jobs)
+	unread := l.unreadOf(jobs)
+	muted := l.mutedLossesOf(t, mutedJobs)
+	if muted.all&(dropped|expired) != 0 {
+		unread.all &^= dropped | expired
 	}
+	unread.all &^= muted.all & retried
+	takesFailures := func(period int64) bool { return muted.failedUntil < period && period <= unread.failedUntil }
 	var first int64 // of the activity; no earlier successes are known
 	read := func(res store.Resolution, from, to int64) {
 		l.noteRead(l.r.EachActivity(k.Number, res, res.Period(from), res.Period(to), func(a *store.Activity) {
@@ -193,13 +201,13 @@ func (l *look) resultsOfKind(k *kind, jobs []*job) *timeline {
 			if n := endedAs(a, store.Status_STATUS_SUCCEEDED); n > 0 {
 				t.at(at).succeeded += int(n)
 			}
-			if at <= unread.failedUntil {
-				t.add(casualty{harm: failed, began: at - unread.retryTime, ended: at}, int(endedAs(a, failedStatuses...)))
+			if takesFailures(at) {
+				t.add(casualty{harm: failed, began: at - unread.retryTime, ended: at}, int(endedAs(a, failedStatuses...))-muted.failed[at])
 			}
 			if unread.all&dropped != 0 {
-				t.add(casualty{harm: dropped, began: at, ended: at}, int(endedAs(a, neverRanStatuses...)))
+				t.add(casualty{harm: dropped, began: at, ended: at}, int(endedAs(a, neverRanStatuses...))-muted.neverRan[at])
 			} else if unread.all&expired != 0 {
-				t.add(casualty{harm: expired, began: at, ended: at}, int(endedAs(a, store.Status_STATUS_MISSED)))
+				t.add(casualty{harm: expired, began: at, ended: at}, int(endedAs(a, store.Status_STATUS_MISSED))-muted.neverRan[at])
 			}
 		}))
 	}
@@ -207,7 +215,7 @@ func (l *look) resultsOfKind(k *kind, jobs []*job) *timeline {
 	read(store.ByMinute, t.minutesFrom, l.now)
 	for _, j := range jobs {
 		for _, c := range j.casualties {
-			isCounted := c.harm&unread.all != 0 || (c.harm&(failed|pausedGroup) != 0 && t.periodOf(c.ended) <= unread.failedUntil)
+			isCounted := c.harm&unread.all != 0 || (c.harm&(failed|pausedGroup) != 0 && takesFailures(t.periodOf(c.ended)))
 			if !isCounted && first != 0 && c.ended >= first && l.age(c.began) < history {
 				t.add(c, 1)
 			}

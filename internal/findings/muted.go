@@ -37,7 +37,7 @@ func (j *job) noteMuting() {
 	k := j.kind
 	switch {
 	case j.isMuted:
-		k.hasMutedLosses = k.hasMutedLosses || j.hasLosses()
+		k.hasMutedRetries = k.hasMutedRetries || j.retrying.count > 0
 		k.hasMutedWork = k.hasMutedWork || j.unfinished() > 0
 	case j.unfinished() > 0:
 		k.unmuted = append(k.unmuted, j)
@@ -54,27 +54,62 @@ func (l *look) isAboutMuted(f *Finding) bool {
 	return f.Code == Behind && k != nil && k.hasMutedWork && len(k.unmuted) == 0
 }
 
-// unmutedGrowth returns by how much the unmuted jobs of a kind can have let its backlog grow in the last hour. That is their
-// work of that hour which is still unfinished.
+// unmutedGrowth returns by how much the unmuted jobs of a kind have let its backlog grow in the last hour. Of a job that has more
+// records than it can read, it takes all unfinished work.
 func (l *look) unmutedGrowth(k *kind) (growth int) {
 	slices.SortFunc(k.unmuted, func(a, b *job) int { return strings.Compare(a.id, b.id) }) // so that looks agree
 	left := recordsWeighed
 	for _, j := range k.unmuted {
-		recent := 0
+		ofJob := 0
 		if left > 0 {
-			l.noteRead(l.r.ExecutionsReverse(j.id, store.KeyFloor(l.now+1), func(_ string, x *store.Execution) (bool, error) {
-				left--
-				isRecent := l.age(x.Due) < weighedSpan
-				if isRecent && x.Status == store.Status_STATUS_PENDING {
-					recent++
-				}
-				return isRecent && left > 0, nil
-			}))
+			ofJob = l.growthOfJob(j, &left)
 		}
 		if left == 0 {
-			recent = j.unfinished()
+			ofJob = j.unfinished()
 		}
-		growth += recent
+		growth += ofJob
 	}
 	return growth
+}
+
+// growthOfJob compares a job's unfinished work with that of an hour ago. It reads at most left records, and counts them down.
+func (l *look) growthOfJob(j *job, left *int) (growth int) {
+	hourAgo := l.now - int64(weighedSpan)
+	unseen := j.unfinished()
+	l.noteRead(l.r.ExecutionsReverse(j.id, store.KeyFloor(l.now+1), func(_ string, x *store.Execution) (bool, error) {
+		*left--
+		isUnfinished := x.Status == store.Status_STATUS_PENDING
+		wasUnfinished := x.Due <= hourAgo && (isUnfinished || x.EndedAt > hourAgo)
+		if isUnfinished {
+			unseen--
+			growth++
+		}
+		if wasUnfinished {
+			growth--
+		}
+		return *left > 0 && (unseen > 0 || wasUnfinished || x.Due > hourAgo), nil
+	}))
+	return growth
+}
+
+// mutedLosses are the part of a kind's activity that must not count for its other jobs.
+type mutedLosses struct {
+	unread
+	failed, neverRan map[int64]int // by the period of a timeline
+}
+
+func (l *look) mutedLossesOf(t *timeline, jobs []*job) mutedLosses {
+	muted := mutedLosses{unread: l.unreadOf(jobs), failed: map[int64]int{}, neverRan: map[int64]int{}}
+	for _, j := range jobs {
+		for _, c := range j.casualties {
+			switch c.harm {
+			case failed, pausedGroup:
+				muted.failed[t.periodOf(c.ended)]++
+			case dropped, expired:
+				muted.neverRan[t.periodOf(c.ended)]++
+			default: // the activity has no losses by retries
+			}
+		}
+	}
+	return muted
 }

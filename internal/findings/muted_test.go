@@ -92,17 +92,66 @@ func TestMutedJobDoesNotCountTowardItsKind(t *testing.T) {
 		s.change(func() { mute(j) })
 		s.want(5*minute, "failing few, failing job")
 	})
-	rule(t, "its failures, if only the kind's activity has the older ones", func(s *state) {
-		few := s.job("few", &def{})
-		few.item(-minute).fail(0)
-		few.item(0).fail(0)
-		few.item(minute).succeed(0)
-		prune(few, -minute)
+	// withLostRecords adds a job of whose failures only the kind's activity has the older ones.
+	withLostRecords := func(s *state, id string, older int) *jobState {
+		j := s.job(id, &def{})
+		j.item(-minute).fail(0)[0].likewise = uint64(older - 1)
+		j.item(0).fail(0)
+		j.item(minute).succeed(0)
+		prune(j, -minute)
+		return j
+	}
+	for name, build := range map[string]func(*state) *jobState{
+		"its failures in the kind's activity":   func(s *state) *jobState { return s.queue().items(9, -minute).fail(0)[0].job },
+		"those that retention has removed, too": func(s *state) *jobState { return withLostRecords(s, "job", 9) },
+	} {
+		rule(t, name, func(s *state) {
+			withLostRecords(s, "few", 1)
+			j := build(s)
+			s.now = 5 * minute
+			s.wantFor(only("few"), "failing few (alarm)")
+			s.change(func() { mute(j) })
+			s.wantFor(only("few"), "failing few")
+		})
+	}
+	rule(t, "its failure does not hide those in the activity of another", func(s *state) {
+		withLostRecords(s, "other", 9)
+		mute(s.queue()).item(-minute).fail(0)
+		s.want(5*minute, "failing other (alarm), failing job")
+	})
+	for name, c := range map[string]struct{ jobs, items int }{"the retries of many jobs": {10, 1}, "many retries of one": {1, 100}} {
+		rule(t, name, func(s *state) {
+			for i := range c.jobs {
+				s.job(fmt.Sprint("m", i), &def{}).items(c.items, 3*hour-2*minute).retry(1, day)
+			}
+			j := s.queue()
+			j.item(-minute).succeed(0)
+			j.items(3, 0).retry(1, day)
+			for i := range 9 * (c.items / 100) { // with these, a tenth job is retried, though not half of the kind's
+				s.job(fmt.Sprint("r", i), &def{}).item(0).retry(1, day)
+				s.job(fmt.Sprint("idle", i), &def{})
+				s.job(fmt.Sprint("rest", i), &def{})
+			}
+			s.now = 3 * hour
+			s.wantFor(only("job"), "attempts-failing job (alarm)")
+			s.change(func() {
+				for _, j := range s.jobs[:c.jobs] {
+					mute(j)
+				}
+			})
+			s.wantFor(only("job"), "")
+			s.wantFor(only("m0"), "attempts-failing m0")
+		})
+	}
+	rule(t, "its backlog, beside a steady one", func(s *state) {
 		j := s.queue()
-		j.item(-minute).fail(0)[0].likewise = 20
-		s.want(5*minute, "failing job (alarm), failing few (alarm)")
-		s.change(func() { mute(j) })
-		s.want(5*minute, "failing job, failing few")
+		for at := -4 * hour; at < 0; at += 2 * minute {
+			if x := j.item(at); at+70*minute < 0 {
+				x.after(70 * minute).succeed(0)
+			}
+		}
+		mute(s.job("other", &def{})).items(50, -30*minute)
+		s.want(0, "capacity job")
 	})
 	rule(t, "another job of the kind still pages for its own", func(s *state) {
 		mute(s.queue()).items(50, 0).fail(0)
@@ -158,4 +207,13 @@ func TestMutedJobDoesNotSilenceAnother(t *testing.T) {
 		s.job("other", &def{}).items(10, 0)
 		s.want(hour, "capacity job (alarm)").advises("give these jobs the label")
 	})
+}
+
+func TestFloodTellsNothingOfHiddenJobs(t *testing.T) {
+	s := newState(t)
+	s.job("holder", &def{ConcurrencyKey: "key"}).item(0).start()
+	s.job("waiter", &def{Handler: "other", ConcurrencyKey: "key"}).item(hour).wait(store.Wait_WAIT_KEY)
+	s.suspects.Overdue = 2 * rememberedMax
+	s.now = 4 * hour
+	s.wantFor(only("holder"), "incomplete (warning), hung holder")
 }

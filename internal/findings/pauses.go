@@ -166,7 +166,7 @@ func (l *look) checkGroupPause(id store.GroupID) {
 			if r.hasExpired {
 				commands = pastExpires + ", so go on without it: " + f.Repair + "; then: chronos dismiss " + x.id()
 			}
-			f.Repair = r.after(fixCause, commands)
+			f.Repair = r.withFirstStep(fixCause, commands)
 		}
 	}
 	l.add(f)

@@ -3,6 +3,7 @@ package findings
 import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
 )
 
 // A redrive ignores Job.Expires, and keeps the errors of failed steps. So the advice to redrive depends on the executions.
@@ -26,6 +27,7 @@ func (l *look) risksOf(x *execution) risks {
 	if x.HasCheckpoint && x.AttemptsBeforeRedrive > 0 && !r.hasExpired {
 		r.hasKeptSteps, err = ledger.HasKeptSteps(l.r, x.job.id, x.key, x.Execution)
 		l.noteRead(err)
+		l.cost += recordCost // steps are often larger than a record
 	}
 	r.hasPlain = !r.hasExpired && !r.hasKeptSteps
 	return r
@@ -53,7 +55,7 @@ func (f *Finding) repairOne(id string, r risks) repair {
 	return repair{risks: r, selected: id, dismissed: id, isOne: true}
 }
 
-// repairMany gives f the selection of the repair's first command.
+// repairMany gives f the selection of what the repair redrives, or else of what it dismisses.
 func (f *Finding) repairMany(s bridge.Selection, r risks) repair {
 	f.risks = r
 	args := f.setSelection(s)
@@ -64,8 +66,8 @@ func (f *Finding) repairMany(s bridge.Selection, r risks) repair {
 	return repair{risks: r, selected: args, dismissed: args}
 }
 
-// after puts a first step before the commands of the repair.
-func (r repair) after(step, commands string) string {
+// withFirstStep puts a step before the commands of the repair.
+func (r repair) withFirstStep(step, commands string) string {
 	if r.haveAllExpired() || r.hasKeptSteps { // they begin with an explanation
 		return step + "; " + commands
 	}
@@ -113,4 +115,35 @@ func (r repair) redriveOrDismiss() string {
 		return r.settle()
 	}
 	return r.settle() + "; or accept it: chronos dismiss " + r.dismissed
+}
+
+// checkKindsForExpires marks the failures that may get a repair of their whole kind, if any job of that kind has Expires. That
+// job may be healthy now, and have failed when somebody follows the advice.
+func (l *look) checkKindsForExpires() {
+	failing := map[string][]*Finding{}
+	for _, f := range l.found {
+		if f.Code == Failing && f.Subject.Kind != "" {
+			failing[f.Subject.Kind] = append(failing[f.Subject.Kind], f)
+		}
+	}
+	for name, all := range failing {
+		if len(all) > separateMax && l.mayHaveExpires(l.kindsByName[name]) {
+			for _, f := range all {
+				f.kindHasExpires = true
+			}
+		}
+	}
+}
+
+// mayHaveExpires reports whether a job of a kind has Expires, or the kind has too many jobs to tell.
+func (l *look) mayHaveExpires(k *kind) (may bool) {
+	if k.Counts[store.TallyJobs] > rememberedMax {
+		return true
+	}
+	l.noteRead(l.r.JobsOfKind(k.Number, "", func(id string) bool {
+		j := l.job(id)
+		may = j != nil && j.def.Expires > 0
+		return !may
+	}))
+	return may
 }

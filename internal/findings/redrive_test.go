@@ -114,7 +114,7 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 			s.job(fmt.Sprint("job", i), &def{}).item(0).fail(0)
 		}
 		s.want(2*hour, "failing job0").selects("all")
-		s.change(func() { expiring(s).item(0).start() })
+		s.change(func() { expiring(s) }) // it may fail before somebody follows the advice
 		s.want(minute, "failing job0").selects("expired=false").advises("--unexpired")
 		s.change(func() { s.jobs[separateMax].record.Definition.Expires = int64(second) })
 		s.want(minute, "failing job0").advises("--unexpired; then accept what is past Job.Expires: chronos dismiss --kind h")

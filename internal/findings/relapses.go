@@ -63,11 +63,10 @@ func (l *look) checkRelapses(j *job) {
 	period := runs[0].Due - runs[1].Due
 	f := &Finding{
 		Code: Failing, Subject: x.subject(), Since: timeOf(x.EndedAt), isRelapse: true, isPast: true,
-		Text:           sentence("a run of %s failed %s, and its failures keep coming back", x.owner(), ago(l.age(x.EndedAt))),
-		kindHasExpires: j.kind.hasExpires,
+		Text: sentence("a run of %s failed %s, and its failures keep coming back", x.owner(), ago(l.age(x.EndedAt))),
 	}
 	r := f.repairOne(x.id(), l.risksOf(x))
-	f.Repair = r.after(fixCause, r.redriveOrDismiss())
+	f.Repair = r.withFirstStep(fixCause, r.redriveOrDismiss())
 	f.setFailure(x)
 	// The dismissal must not take the failures that other findings count.
 	if all.schedulesAfter(x.EndedAt-recoveredAfter*period) > 1 && !j.hasEndedByRestore && !j.def.PauseGroupOnFailure {

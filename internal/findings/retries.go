@@ -39,6 +39,9 @@ func (l *look) checkRetries(x *execution) {
 		l.count(&j.retrying, x, since)
 		if j.failedSinceSuccess == 0 && lastFailure > j.state.LastSuccess {
 			j.kind.jobsRetrying++
+			if j.isMuted {
+				j.kind.mutedRetrying++
+			}
 		}
 		if since > j.state.LastSuccess {
 			j.failedSinceSuccess += int(x.Failures)
@@ -75,9 +78,9 @@ func (l *look) checkOutage(j *job) {
 	switch {
 	case t.count >= outageExecutions && j.failedSinceSuccess >= outageAttempts:
 		problem = atLeast(l.isCut, plural(j.failedSinceSuccess, "attempt")) + " of job " + j.id + " have failed in a row"
-	case t.count >= outageAttempts && l.mostAttemptsFail(j.kind):
+	case t.count >= outageAttempts && l.mostAttemptsFail(j):
 		problem = "most attempts of job " + j.id + " fail"
-	case j.failedSinceSuccess > 0 && l.hasOutage(j.kind):
+	case j.failedSinceSuccess > 0 && l.hasOutage(j):
 		problem = "the attempts of job " + j.id + " fail"
 	case t.count >= many && j.heavyHarms&retried != 0:
 		problem = "many attempts of job " + j.id + " fail"

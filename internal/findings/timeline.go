@@ -45,7 +45,7 @@ func (t *timeline) at(at int64) *results {
 // add counts n executions like c.
 func (t *timeline) add(c casualty, n int) {
 	switch {
-	case n == 0:
+	case n <= 0:
 	case c.mayRecover:
 		t.at(c.began).mayRecover += n
 	default:

@@ -40,7 +40,7 @@ func TestProducerStops(t *testing.T) {
 	for within, wanted := range map[time.Duration]string{0: "...", 90 * minute: ".cc"} {
 		troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
 			s.MustHandle(rig.Succeed)
-			s.MustPut(chronos.Job{Parallel: 1, SucceedWithin: within, Labels: map[string]string{chronos.AlarmLabel: "off"}})
+			s.MustPut(chronos.Job{Parallel: 1, SucceedWithin: within})
 			enqueue(s.Node, "job", 20, 0)
 			wantLooks(s, hour, wanted)
 		})
@@ -51,19 +51,20 @@ func TestProducerStops(t *testing.T) {
 func TestDeadEndpointDoesNotPageAtNight(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		retry       chronos.Retry
+		job         chronos.Job
 		inFive      int  // items in five minutes
 		goesOnAlone bool // the dead customer's events come at night, too
 	}{
-		"retries for two hours":        {retry: chronos.Retry{MaxAttempts: 14, NoJitter: true}, inFive: 2},
-		"its line lasts until morning": {retry: retryEach(7*minute, 2), inFive: 30},
-		"no retries":                   {inFive: 4, goesOnAlone: true},
+		"retries for two hours":                     {job: chronos.Job{Retry: chronos.Retry{MaxAttempts: 14, NoJitter: true}}, inFive: 2},
+		"its group is paused, and its items expire": {job: chronos.Job{PauseGroupOnFailure: true, Expires: 4 * hour}, inFive: 10},
+		"no retries": {inFive: 4, goesOnAlone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *troubles.Service) {
 				isOutage := false
 				s.MustHandle(failIf(func(x chronos.Execution) bool { return isOutage || x.Group == "g7" }))
-				s.MustPut(chronos.Job{Parallel: 10, Retry: c.retry})
+				c.job.Parallel = 10
+				s.MustPut(c.job)
 				sent := 0
 				live := func(d time.Duration) (seen string) {
 					for range d / (5 * minute) {
