@@ -89,7 +89,7 @@ var aimedParams = map[string][]string{
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "dismissed": {"false"}, "awaits_retry": {"true"},
 
 	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
-	"never_ran": {"true"}, "owed": {"true"}, "wanted": {"true"},
+	"never_ran": {"true"}, "owed": {"true"}, "wanted": {"true"}, "expired": {"true", "false"}, "kept_steps": {"true"}, "failed_steps": {"true&stage=failed"},
 }
 
 // team is a scheduler with the caller's job among others.
