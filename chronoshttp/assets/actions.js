@@ -2,11 +2,12 @@
 
 import { ask, toast } from './dialog.js';
 import { may, post, query } from './api.js';
-import { absolute, executionHref, failures, h, path, plural } from './dom.js';
+import { absolute, executionHref, failures, h, leftOutStatuses, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
 import { newKey } from './item.js';
 import { declaredNotice } from './job_actions.js';
 import { moveButton } from './move.js';
+import { failedStepsField, withRisks } from './risks.js';
 import { showSkipped } from './skipped.js';
 
 const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
@@ -138,7 +139,7 @@ const ends = {
   retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now', 'Due now:'],
 };
 
-const isLeftOut = (x) => ['skipped', 'missed', 'dropped'].includes(x.status);
+const isLeftOut = (x) => leftOutStatuses.includes(x.status);
 const neverRan = (x) => isLeftOut(x) && x.origin !== 'trigger';
 
 // lateRun is like an entry of ends, for the redrive of a record that never ran.
@@ -148,10 +149,10 @@ const lateRun = (x) => (x.origin === 'follow'
 
 // redriveFields returns the options for an execution with a checkpoint or steps.
 function redriveFields(x) {
-  const mayHaveFailedSteps = x.steps?.some((s) => s.failed) ?? true; // lists leave out the steps
+  const mayHaveFailedSteps = x.steps?.some((s) => s.failed) ?? true; // only a single execution has its steps
   return [
     { name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint or steps' },
-    mayHaveFailedSteps && { name: 'failed', type: 'checkbox', label: 'Repeat all failed steps. A step whose fallback has succeeded runs again, too, so its work may be done twice.' },
+    mayHaveFailedSteps && failedStepsField,
   ].filter(Boolean);
 }
 
@@ -162,12 +163,13 @@ function redriveBody({ over, failed }) {
 }
 
 // end asks for a confirmation, and then acts on one execution. remark is a further text for the dialog.
-export async function end(x, how, remark) {
+export async function end(shown, how, remark) {
+  const x = how === 'redrive' ? await withRisks(shown) : shown;
   const [title, text, confirm, said, dismiss] = how === 'redrive' && neverRan(x) ? lateRun(x) : ends[how];
   const fields = how === 'redrive' && x.has_checkpoint ? redriveFields(x) : [];
   const act = (v) => post(`/executions/${path(x.id)}:${how}`, redriveBody(v));
   const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
-  const expired = how === 'redrive' && x.reason === 'expired' && 'It has expired. It will run although its job allows no work that late.';
+  const expired = how === 'redrive' && x.expired && h('strong', null, 'It has expired. It will run although its job allows no work that late.');
   const done = await ask({ title, text: [x.id, text, remark, replaced, expired].filter(Boolean), confirm, dismiss, danger: replaced || expired || ['cancel', 'terminate'].includes(how), fields, act });
   if (done) toast(`${said} ${x.id}`);
   if (done && done.id !== x.id && location.hash === executionHref(x.id)) location.replace(executionHref(done.id)); // its record may be gone

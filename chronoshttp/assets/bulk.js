@@ -1,9 +1,10 @@
 // Redrives, dismisses, retries or cancels all executions that a filter selects: one question that names their number, then progress.
 
-import { count, h, path, plural, swap } from './dom.js';
+import { count, h, leftOutStatuses, path, plural, swap } from './dom.js';
 import { get, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
+import { expiredText, failedStepsField } from './risks.js';
 
 const upTo = 10_000_000; // the most that the API counts
 const idsAtMost = 10_000; // that are canceled one by one
@@ -13,7 +14,7 @@ const actions = {
   redrive: {
     question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to', only: { replaced: false, wanted: true },
     text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy. Those that a newer trigger has replaced are left out, and so are those of a removed schedule.',
-    rest: 'they have changed meanwhile, or cannot run again, like executions of a deleted job; due times need the filter “never ran”', none: 'None of them is left, apart from any that newer triggers have replaced. An execution of a removed schedule runs only by its own button.',
+    rest: 'they have changed or expired meanwhile, or cannot run again, like executions of a deleted job; due times need the filter “never ran”', none: 'None of them is left, apart from any that newer triggers have replaced. An execution of a removed schedule runs only by its own button.',
   },
   dismiss: {
     question: (what) => `Dismiss ${what}?`, doing: 'Dismissing', done: 'Dismissed', bound: 'ended_to', only: { dismissed: false },
@@ -38,7 +39,7 @@ const leftOut = 'Those that were dismissed, backfilled or skipped on purpose are
 const ofDueTimes = {
   redrive: {
     question: (what) => `Run ${what} now?`, doing: 'Starting', done: 'Started', only: wanted, none: `None of them is left. ${leftOut}`,
-    text: `Each runs once with its original due time, oldest first, and waits while its job is busy. ${leftOut}`, rest: 'they have changed meanwhile, or their schedule has reached MaxRuns',
+    text: `Each runs once with its original due time, oldest first, and waits while its job is busy. ${leftOut}`, rest: 'they have changed or expired meanwhile, or their schedule has reached MaxRuns',
   },
   dismiss: { only: wanted, none: `None of them is left. ${leftOut} A range of due times is dismissed only as a whole.` },
 };
@@ -52,7 +53,8 @@ async function countOf(selection, action) {
 }
 
 // isMixed reports whether a selection may have executions that the call leaves, or that the user does not expect.
-const isMixed = (selection) => selection.stage === 'other' && !selection.never_ran && !(selection.owed && selection.origin);
+const isMixed = (selection) => selection.stage === 'other' && !selection.never_ran && !(selection.owed && selection.origin)
+  && !(selection.origin === 'trigger' && leftOutStatuses.includes(selection.status));
 
 // frozen returns a selection that nothing joins any more, so that the call changes only what the question has counted.
 async function frozen(selection, bound) {
@@ -90,15 +92,41 @@ async function warningsOf(selection) {
   return lost > 0 ? [`${were(lost)} lost, and may have done the work already.`] : [];
 }
 
+// partOf returns the size of a selection, and how many of it have expired.
+const partOf = async (selection, all) => ({ all, expired: !all || selection.expired === 'false' ? 0 : Math.min(all, await countOf({ ...selection, expired: true })) });
+
 // redriveChoices leaves out the dismissed executions by default, because somebody may have done their work by hand.
-function redriveChoices(total, dismissed) {
-  const choice = (label, value) => ({ label, confirm: `Run ${plural(value.count, 'execution')} again`, value });
-  const others = total - dismissed;
-  if (dismissed === 0) return [];
+function redriveChoices(whole, dismissed) {
+  const others = { all: whole.all - dismissed.all, expired: Math.max(0, whole.expired - dismissed.expired) };
+  if (dismissed.all === 0) return [];
   return [
-    others > 0 && choice(`Only the ${count(others)} that nobody has dismissed`, { dismissed: false, count: others }),
-    choice(`Only the ${count(dismissed)} that somebody has dismissed`, { dismissed: true, count: dismissed }),
+    others.all > 0 && { label: `Only the ${count(others.all)} that nobody has dismissed`, value: { ...others, dismissed: false } },
+    { label: `Only the ${count(dismissed.all)} that somebody has dismissed`, value: { ...dismissed, dismissed: true } },
   ].filter(Boolean);
+}
+
+// redriveOptions returns what the question before a redrive says and offers. chosen turns its answer into a count and further parameters.
+async function redriveOptions(selection, total) {
+  const countDismissed = async (only) => partOf(only, selection.dismissed === false ? 0 : await countOf(only));
+  const [warnings, whole, dismissed] = await Promise.all([warningsOf(selection), partOf(selection, total), countDismissed({ ...selection, dismissed: true })]);
+  const mayHaveSteps = !selection.never_ran && !leftOutStatuses.includes(selection.status);
+  return {
+    remarks: [...warnings, dismissed.all > 0 && `${were(dismissed.all)} dismissed.`,
+      whole.expired > 0 && h('strong', null, expiredText(whole.expired, total), ' Dismiss expired work, unless you want it to run this late.')],
+    choices: redriveChoices(whole, dismissed),
+    fields: [whole.expired > 0 && { name: 'expired', type: 'checkbox', label: 'Also run what has expired' }, mayHaveSteps && failedStepsField].filter(Boolean),
+    chosen({ choice: part = whole, expired: runsExpired, failed }) {
+      const filter = { dismissed: part.dismissed ?? selection.dismissed, failed_steps: failed || undefined };
+      if (runsExpired) return { ...filter, count: part.all };
+      return { ...filter, count: part.all - part.expired, expired: false }; // also spares what expires while the dialog is open
+    },
+  };
+}
+
+// optionsOf is redriveOptions for any action.
+async function optionsOf(action, selection, total, phases) {
+  if (action === 'redrive') return redriveOptions(selection, total);
+  return { remarks: [phases && h('strong', null, phasesText(phases))], choices: phases ? cancelChoices(phases) : [], fields: [], chosen: ({ choice }) => choice ?? { count: total } };
 }
 
 export function bulkBar(after) {
@@ -112,27 +140,27 @@ export function bulkBar(after) {
     const listed = action === 'cancel' && await listOf(selection);
     const ids = listed && listed.items.map((x) => x.id);
     const phases = action === 'cancel' && !ids && await readPhases(selection);
-    const [total, warnings] = await Promise.all([ids ? ids.length : phases ? phases.count : countOf(selection, action), action === 'redrive' ? warningsOf(selection) : []]);
+    const total = ids ? ids.length : phases ? phases.count : await countOf(selection, action);
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
-    const dismissed = action === 'redrive' && selection.dismissed !== false ? await countOf({ ...selection, dismissed: true }) : 0;
-    if (dismissed > 0) warnings.push(`${were(dismissed)} dismissed.`);
-    const question = (name) => how.question(`${isMixed(selection) ? 'up to ' : ''}${plural(total, name)}`);
+    const options = await optionsOf(action, selection, total, phases);
+    const question = (n, name) => how.question(`${isMixed(selection) ? 'up to ' : ''}${plural(n, name)}`);
+    const confirm = (values) => { const n = options.chosen(values).count; return { label: question(n, how.unit).slice(0, -1), idle: n <= 0 }; };
     const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
-      title: question(noun), text: [which, how.text, ...warnings, phases && h('strong', null, phasesText(phases))].filter(Boolean), confirm: question(how.unit).slice(0, -1), danger: how.danger, dismiss: 'Close',
-      choices: phases ? cancelChoices(phases) : redriveChoices(total, dismissed), fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
+      title: question(total, noun), text: [which, how.text, ...options.remarks].filter(Boolean), confirm, danger: how.danger, dismiss: 'Close',
+      choices: options.choices, fields: ids ? [] : [...options.fields, { name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
     if (!yes) return;
-    const { count: chosen = total, ...filter } = yes.choice ?? {};
-    await run(action, { ...selection, ...filter }, { ids, total: chosen, note: yes.note });
+    const { count: chosen, failed_steps: failedSteps, ...filter } = options.chosen(yes);
+    await run(action, { ...selection, ...filter }, { ids, total: chosen, note: yes.note, failedSteps });
   }
 
   // run changes total executions, by their IDs if there are any, and says how that has ended.
-  async function run(action, selection, { ids, total, note }) {
+  async function run(action, selection, { ids, total, note, failedSteps }) {
     const how = howOf(action, selection);
     const soFar = { count: 0 };
     const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection, action)));
-    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note })}`)).finally(stop);
+    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note, failed_steps: failedSteps })}`)).finally(stop);
     if (action === 'dismiss' && selection.never_ran) changed.count = total - await countOf(selection, action); // the server counts a range once
     if (node.isConnected) await after(); // the list must not contradict the message
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, how.unit)}.`;

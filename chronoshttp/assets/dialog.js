@@ -11,7 +11,8 @@ export function toast(text, kind = 'good') {
 
 // ask shows a question and answers with what was entered, or null. An error of
 // `act` is shown in the dialog, which stays open. Each of the choices has a label,
-// a text for the button, and a value, which `act` gets as `choice`.
+// a text for the button, and a value, which `act` gets as `choice`. `confirm` may be a function
+// of what is entered. It then returns the button's text, and whether that button has nothing to do.
 export function ask({ title, text, confirm, danger, fields = [], choices = [], dismiss = 'Cancel', act }) {
   const dialog = document.getElementById('dialog');
   const back = document.activeElement;
@@ -19,29 +20,37 @@ export function ask({ title, text, confirm, danger, fields = [], choices = [], d
   return new Promise((done) => {
     const inputs = {}; let [chosen] = choices;
     const wrong = h('p', { class: 'wrong', role: 'alert' });
-    const yes = h('button', { type: 'submit', class: danger ? 'danger' : 'primary', id: 'dialog-confirm' }, chosen?.confirm ?? confirm);
-    const choose = (choice) => { chosen = choice; yes.textContent = choice.confirm; };
+    const yes = h('button', { type: 'submit', class: danger ? 'danger' : 'primary', id: 'dialog-confirm' });
+    const entered = () => ({ ...Object.fromEntries(Object.entries(inputs).map(([name, el]) => [name, el.type === 'checkbox' ? el.checked : el.value])), choice: chosen?.value });
+    let acting = false;
+    function markButton() {
+      const { label, idle = false } = typeof confirm === 'function' ? confirm(entered()) : { label: chosen?.confirm ?? confirm };
+      if (yes.textContent !== label) yes.textContent = label; // a field changes while the button is pressed, and a new text would lose that click
+      yes.disabled = acting || idle;
+    }
     const no = h('button', { type: 'button', on: { click: () => dialog.close() } }, dismiss);
     const form = h('form', {
       on: {
+        change: markButton,
         submit: async (e) => {
           e.preventDefault();
-          const values = Object.fromEntries(Object.entries(inputs).map(([name, el]) => [name, el.type === 'checkbox' ? el.checked : el.value]));
-          yes.disabled = true;
+          acting = true;
+          markButton();
           wrong.textContent = '';
           try {
-            const result = await act({ ...values, choice: chosen?.value });
+            const result = await act(entered());
             finish(result ?? true);
           } catch (error) {
             wrong.textContent = [error.title, error.detail || error.message].filter(Boolean).join(': ') + (error.uncertain ? ' It may have taken effect anyway.' : '');
-            yes.disabled = false;
+            acting = false;
+            markButton();
           }
         },
       },
     },
     h('h2', { id: 'dialog-title' }, title),
     [text].flat().map((t) => h('p', null, t)),
-    choices.map((c) => h('label', { class: 'choice' }, h('input', { type: 'radio', name: 'choice', checked: c === chosen, on: { change: () => choose(c) } }), c.label)),
+    choices.map((c) => h('label', { class: 'choice' }, h('input', { type: 'radio', name: 'choice', checked: c === chosen, on: { change: () => { chosen = c; } } }), c.label)),
     fields.map((f) => {
       const id = `dialog-${f.name}`;
       inputs[f.name] = f.lines
@@ -60,8 +69,10 @@ export function ask({ title, text, confirm, danger, fields = [], choices = [], d
       (again || (back?.isConnected ? back : document.getElementById('main'))).focus({ preventScroll: true });
       done(result);
     }, { once: true });
+    markButton();
     dialog.replaceChildren(form);
     dialog.showModal();
-    (Object.values(inputs)[0] || no).focus();
+    const all = Object.values(inputs);
+    (all.find((el) => el.type !== 'checkbox') || all[0] || no).focus();
   });
 }

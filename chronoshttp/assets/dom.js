@@ -106,6 +106,9 @@ setInterval(() => {
 // failures are the statuses of executions that failed.
 export const failures = ['failed', 'timed_out', 'lost'];
 
+// leftOutStatuses are those of work that never started, although nobody has canceled it.
+export const leftOutStatuses = ['skipped', 'missed', 'dropped'];
+
 const marks = {
   succeeded: '✓', failed: '✕', timed_out: '✕', lost: '✕', canceled: '■', terminated: '■', running: '▶', pending: '○',
   skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', retrying: '↻', idle: '·',

@@ -91,6 +91,7 @@ function details(x) {
     ['Due', when(x.at || x.due)], x.at && ['Triggered', when(x.due)], ['Origin', x.origin],
     x.count > 1 && ['Covers', [`${x.count_is_floor ? 'at least ' : ''}${plural(x.count, 'due time')} up to `, at(x.range_to)]],
     x.status === 'pending' && x.ready_at && x.ready_at !== x.at && [x.sleeping ? 'Wakes up' : 'Not before', when(x.ready_at)], x.ended_at && ['Ended', when(x.ended_at)],
+    x.expired && ['Expired', 'Its job allows no work this late'],
     late !== null && ['Late', span(Math.max(0, late))], took !== null && ['Duration', span(took)],
     (x.node || x.target) && ['Node', x.node || `for ${x.target}`],
     x.progress && ['Progress', [`${count(x.progress.done)}${x.progress.total ? ` of ${count(x.progress.total)}` : ''}, `, at(x.progress.at)]],

@@ -24,7 +24,7 @@ const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 
 
 // ofLinks has the filters without a field, which the links of findings and resumes set.
 const ofLinks = { origin: '', due_from: '', due_to: '', since: '' };
-const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text', 'never_ran', 'owed', ...Object.keys(ofLinks)];
+const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)];
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
@@ -35,6 +35,8 @@ function fromAddress() {
   if (!statusesOf(f.stage).includes(f.status)) f.status = '';
   if (f.never_ran !== 'true' || f.stage !== 'other') f.never_ran = '';
   if (f.owed !== 'true' || !statusesOf(f.stage).length) f.owed = '';
+  if (!['true', 'false'].includes(f.expired) || !statusesOf(f.stage).length) f.expired = '';
+  if (f.kept_steps !== 'true' || f.stage !== 'failed') f.kept_steps = '';
   for (const bound of ['from', 'to', 'due_from', 'due_to', 'since']) if (!instant(f[bound])) f[bound] = ''; // or a question would name a bound that its call lacks
   return f;
 }
@@ -53,7 +55,7 @@ function scopeOf(f) {
 // selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
 const selectionOf = (f) => ({
   ...scopeOf(unfinished(f.stage) ? { ...f, ended: '' } : f), stage: f.stage, status: f.status, error_group: f.error,
-  never_ran: f.never_ran, owed: f.owed, origin: f.origin, from: f.due_from, to: f.due_to, ...(f.owed && { dismissed: false }),
+  never_ran: f.never_ran, owed: f.owed, expired: f.expired, kept_steps: f.kept_steps, origin: f.origin, from: f.due_from, to: f.due_to, ...(f.owed && { dismissed: false }),
 });
 
 // inWords describes a filter beyond its stage.
@@ -62,6 +64,7 @@ function inWords(f) {
     : f.ended && periods.find(([one]) => one === f.ended)[1];
   return [f.job ? `of the job ${f.job}` : !f.kind && 'of all jobs', f.kind && `of the kind ${f.kind}`, f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
     f.never_ran && 'that never ran', f.owed && 'that no later run has made up for', f.origin && `with the origin ${f.origin}`,
+    f.expired && (f.expired === 'true' ? 'that have expired' : 'that have not expired'), f.kept_steps && 'that have failed again with the errors of their failed steps',
     f.due_from && `and were due from ${absolute(new Date(f.due_from))}`, f.due_to && `up to ${absolute(new Date(f.due_to))}`, f.since && `that ended since ${absolute(new Date(f.since))}`,
     period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`, f.text && `whose error contains “${f.text}”`].filter(Boolean).join(' ');
 }
@@ -89,7 +92,7 @@ export function executionsPage() {
   const again = () => update().catch(complainIn(error));
   const bulk = bulkBar(again);
   const form = filterForm(f, choose);
-  const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '', never_ran: '', owed: '', ...ofLinks }) } },
+  const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '', never_ran: '', owed: '', expired: '', kept_steps: '', ...ofLinks }) } },
     h('span', { class: 'name' }, name), ' ', h('span', { class: 'value num' }, '–')));
 
   function choose(changes) {
@@ -109,11 +112,12 @@ export function executionsPage() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
     const listed = most('/executions', withPayloads(selection), rows);
-    const [counts, found, errors, narrowed, replaced, ofGroup, inTruth, dueTimes] = await Promise.all([
+    const [counts, found, errors, narrowed, replaced, dismissed, ofGroup, inTruth, dueTimes] = await Promise.all([
       get(`/executions:counts${query(scope)}`), listed,
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
-      ['error', 'status', 'never_ran', 'owed', ...Object.keys(ofLinks)].some((name) => asked[name]) && get(`/executions:counts${query(selection)}`),
+      ['error', 'status', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)].some((name) => asked[name]) && get(`/executions:counts${query(selection)}`),
       asked.stage === 'failed' && get(`/executions:counts${query({ ...selection, replaced: true })}`),
+      asked.stage === 'failed' && !asked.owed && get(`/executions:counts${query({ ...selection, dismissed: true })}`),
       asked.group && noticeOfGroup(asked, listed, again), trueCounts(asked),
       asked.never_ran && get(`/executions:never-ran${query(selection)}`),
     ]);
@@ -130,7 +134,7 @@ export function executionsPage() {
     swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
     swap(group, ofGroup);
     swap(truth, inTruth);
-    drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0);
+    drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0, dismissed ? dismissed.failed.count : 0);
   }
 
   // actOn returns the button for all executions of a filter, if their stage has an action.
@@ -146,7 +150,7 @@ export function executionsPage() {
         h('div', { class: 'faint' }, g.jobs === 1 ? jobLink(g.example.job) : plural(g.jobs, 'job'), g.last_end && [' · last ', when(g.last_end, false)], ' · ',
           h('a', { href: executionHref(g.example.id), 'data-key': `example ${g.pattern}` }, 'example'))),
       h('span', { class: 'buttons' }, filter.stage === 'retrying' && actOn({ ...filter, error: g.pattern }, () => 'Retry these now', { class: 'small', 'data-key': `retry ${g.pattern}` }, 'retry'),
-        actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }),
+        filter.expired !== 'true' && actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }),
         filter.stage === 'failed' && actOn({ ...filter, error: g.pattern }, () => 'Dismiss these', { class: 'small', 'data-key': `dismiss ${g.pattern}` }, 'dismiss')));
     return h('section', { class: 'card', id: 'causes' }, h('h2', null, filter.stage === 'failed' ? 'Failures by error' : 'Retries by error'), h('ul', { class: 'causes' }, errors.items.map(cause)),
       errors.count_is_floor && h('p', { class: 'faint remark' }, 'Only the newest 10,000 were grouped. Choose a job or a shorter period to see the others.'),
@@ -156,16 +160,18 @@ export function executionsPage() {
   }
 
   // drawList shows n executions. The button for all leaves out the replaced ones among them.
-  function drawList(asked, found, n, replaced) {
+  function drawList(asked, found, n, replaced, dismissed) {
+    const hasExpired = asked.expired === 'true';
     const all = n.count_is_floor ? 'all' : replaced ? `the other ${count(n.count - replaced)}` : n.count === 1 ? 'it' : `all ${count(n.count)}`;
     const label = (action) => (action === 'cancel' ? `Cancel ${all}` : asked.never_ran ? `Run ${all} now` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
     swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, nounOf(asked))}${asked.never_ran ? ' to run' : ''}`),
       h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
-      replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`)),
+      replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`),
+      dismissed > 0 && h('p', { class: 'faint' }, `Somebody has dismissed ${n.count_is_floor ? 'at least ' : ''}${count(dismissed)} of them.`)),
     (n.count > replaced || n.count_is_floor || (!replaced && !asked.never_ran && found.items.length > 0)) && h('span', { class: 'buttons' },
       asked.stage === 'retrying' && actOn(asked, () => 'Retry now', { id: 'retry-all', 'data-key': 'retry all', class: 'primary' }, 'retry'),
-      actOn(asked, label, { id: 'all', 'data-key': 'all', class: (asked.stage === 'failed' || asked.never_ran) && 'primary' }),
-      ['failed', 'other'].includes(asked.stage) && actOn(asked, () => 'Dismiss', { id: 'dismiss-all', 'data-key': 'dismiss all' }, 'dismiss')));
+      actOn(asked, label, { id: 'all', 'data-key': 'all', class: !hasExpired && (asked.stage === 'failed' || asked.never_ran) && 'primary' }),
+      ['failed', 'other'].includes(asked.stage) && actOn(asked, () => 'Dismiss', { id: 'dismiss-all', 'data-key': 'dismiss all', class: hasExpired && 'primary' }, 'dismiss')));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]
@@ -191,17 +197,20 @@ function filterForm(f, choose) {
   const field = (name, text, el) => { fields[name] = el; el.id = name; el.value = f[name]; return h('label', { for: name }, text, el); };
   const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));
   const time = (name, text) => field(name, text, h('input', { type: 'datetime-local', on: typed }));
-  const only = (name, text, option) => field(name, text, h('select', { on: { change: send } }, h('option', { value: '' }, 'any'), h('option', { value: 'true' }, option)));
+  const only = (name, text, ifTrue, ifFalse) => field(name, text, h('select', { on: { change: send } },
+    h('option', { value: '' }, 'any'), h('option', { value: 'true' }, ifTrue), ifFalse && h('option', { value: 'false' }, ifFalse)));
   const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
     f.kind ? exact('kind', 'Kind') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
-    field('status', 'Status', h('select', { on: { change: send } })), only('never_ran', 'Due times', 'never ran'), only('owed', 'Work', 'still owed'));
+    field('status', 'Status', h('select', { on: { change: send } })), only('never_ran', 'Due times', 'never ran'), only('owed', 'Work', 'still owed'),
+    only('expired', 'Expiry', 'expired', 'not expired'), f.kept_steps ? only('kept_steps', 'Failed steps', 'kept by a redrive') : null);
   function mark() {
     const statuses = statusesOf(f.stage);
-    for (const name of ['never_ran', 'owed']) fields[name].value = f[name];
+    for (const name of ['never_ran', 'owed', 'expired', 'kept_steps']) if (fields[name]) fields[name].value = f[name];
+    if (fields.kept_steps) fields.kept_steps.parentElement.hidden = f.stage !== 'failed';
     fields.never_ran.parentElement.hidden = f.stage !== 'other';
     fields.text.parentElement.hidden = Boolean(f.never_ran) && !f.text;
-    fields.owed.parentElement.hidden = !statuses.length;
+    for (const el of [fields.owed, fields.expired]) el.parentElement.hidden = !statuses.length;
     fields.status.replaceChildren(...['', ...statuses].map((value) => h('option', { value, selected: value === f.status }, value.replace('_', ' ') || 'any')));
     fields.status.parentElement.hidden = !statuses.length;
     for (const el of [fields.from, fields.to]) el.parentElement.hidden = f.ended !== 'between';

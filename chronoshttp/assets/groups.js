@@ -13,6 +13,7 @@ import { ageOf } from './numbers.js';
 import { owedText, readOwed, runOwed } from './owed.js';
 import { pager } from './pager.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
+import { withRisks } from './risks.js';
 import { schedulePreview } from './schedule_preview.js';
 import { statusText } from './status.js';
 
@@ -33,10 +34,11 @@ async function pause(job, group) {
   return done;
 }
 
-async function resume(job, { group, failed }) {
+async function resume(job, { group, failed, failure }) {
+  const advice = failure && (await withRisks(failure)).expired ? 'It has expired, so its job allows no further attempt.' : 'To keep the order, run it again instead.';
   const done = await ask({
     title: failed ? 'Resume this group without its failed work?' : 'Resume this group?', confirm: 'Resume group', danger: Boolean(failed),
-    text: [h('span', null, named(job, group)), failed ? 'What has failed stays failed, and later triggers run without it. To keep the order, run it again instead.' : 'Its waiting executions start, in their order.'],
+    text: [h('span', null, named(job, group)), failed ? `What has failed stays failed, and later triggers run without it. ${advice}` : 'Its waiting executions start, in their order.'],
     act: () => send(job, 'resume', { group }),
   });
   if (done) toast('Resumed the group');

@@ -1,13 +1,14 @@
-// What a group owes: its failures, and its due times that never ran, as far as nothing has made up for them.
+// What a group owes: its failures, and its due times that never ran, as far as nothing has made up for them and they have not expired.
 
-import { h, plural } from './dom.js';
+import { count, h, plural } from './dom.js';
 import { get, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 
 const most = 1000; // of the records that are counted and run at once
 
-export async function readOwed(job, group) {
-  const selection = { job, group, owed: true, dismissed: 'false', up_to: most };
+// readOwed counts what a group owes or, with expired, what it would owe without Expires.
+export async function readOwed(job, group, expired = false) {
+  const selection = { job, group, owed: true, expired, dismissed: 'false', up_to: most };
   const [late, counts] = await Promise.all([get(`/executions:never-ran${query(selection)}`), get(`/executions:counts${query({ ...selection, stage: 'failed' })}`)]);
   return { late: late.count, failed: counts.failed.count, count: late.count + counts.failed.count, isFloor: late.count_is_floor || counts.failed.count_is_floor };
 }
@@ -16,12 +17,13 @@ export const owedText = ({ late, failed, isFloor }) => `Owed: ${isFloor ? 'at le
 
 // runOwed runs no more than its dialog has counted. subject names the group.
 export async function runOwed(job, group, subject, paused) {
-  const owed = await readOwed(job, group);
+  const [owed, expired] = await Promise.all([readOwed(job, group), readOwed(job, group, true)]);
   if (!owed.count) { toast('The group owes nothing any more', 'warn'); return true; }
-  const redrive = async (limit, filter) => limit && (await post(`/executions:redrive${query({ job, group, owed: true, limit, ...filter })}`)).count;
+  const redrive = async (limit, filter) => limit && (await post(`/executions:redrive${query({ job, group, owed: true, expired: false, limit, ...filter })}`)).count;
   const done = await ask({
     title: 'Run what this group owes?', confirm: 'Run what is owed',
     text: [h('span', null, subject), h('strong', null, owedText(owed)), 'Each runs once with its original due time, so no later repair runs it again.',
+      expired.count > 0 && `${expired.isFloor ? 'At least ' : ''}${count(expired.count)} more ${expired.count === 1 ? 'has' : 'have'} expired. This leaves them out, and you can dismiss them below.`,
       paused && h('strong', null, 'The group or its job is paused, so they may wait until the pause ends.')].filter(Boolean),
     act: async () => ({ count: await redrive(owed.failed, { stage: 'failed' }) + await redrive(owed.late, { never_ran: true }) }),
   });

@@ -15,13 +15,16 @@ function ofSubject(subject) {
 }
 
 // filterOf returns the filter for the selection of a repair. The page takes one status, and its stage stands for several.
-const filterOf = ({ status = [], ended_from: since, error_group: error, ...same }) => ({ ...same, since, error, status: status.length === 1 && status[0] });
+// An address drops false, so expired becomes a text.
+const filterOf = ({ status = [], ended_from: since, error_group: error, expired, ...same }) => ({
+  ...same, since, error, status: status.length === 1 && status[0], expired: expired?.toString(),
+});
 
 // repairOf returns the label and the address of a finding's link. kinds are those of /kinds, as far as they are known.
 export function repairOf({ code, subject, since, selection }, kinds) {
   const scope = isLarge(subject.kind, kinds) ? { kind: subject.kind } : { job: subject.job };
   const ended = (filter) => ['Repair or dismiss', executionsHref({ ...filter, ended: 'between', from: localTime(new Date(since)) })];
-  const inStage = (stage) => (selection ? ['Repair or dismiss', executionsHref({ ...filterOf(selection), stage })] : ended({ ...scope, stage }));
+  const inStage = (stage) => (selection ? [selection.expired ? 'Dismiss' : 'Repair or dismiss', executionsHref({ ...filterOf(selection), stage })] : ended({ ...scope, stage }));
   switch (code) {
     case 'failing': return subject.job && !subject.execution ? ofJob(subject) : inStage('failed');
     case 'dropped': return inStage('other');

@@ -90,3 +90,31 @@ func TestRedriveFailedSteps(t *testing.T) {
 	b.dialogClosed()
 	b.has(".head", "succeeded")
 }
+
+func TestRedriveManyWithFailedSteps(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{"payout": payout})
+	s.put(chronos.Job{ID: "payout", Handler: "payout", Parallel: 2})
+	s.trigger("payout", make([]chronos.TriggerRequest, 2)...)
+	s.reaches(2, chronos.Query{Stage: chronos.StageFailed})
+	b.open(s.base, "executions?stage=failed")
+	b.click("#all")
+	b.confirm()
+	s.reaches(2, chronos.Query{Stage: chronos.StageFailed, Error: "has not repeated"})
+	s.trigger("payout", chronos.TriggerRequest{})
+	s.reaches(3, chronos.Query{Stage: chronos.StageFailed})
+
+	b.visit("executions?stage=failed&kept_steps=true")
+	b.has("#found", "2 failed executions")
+	b.has(".listhead", "that have failed again with the errors of their failed steps")
+	b.click("#all")
+	b.has("dialog", "A step whose fallback has succeeded runs again, too")
+	b.click("#dialog-failed")
+	b.inspect("redrive-steps", 760)
+	b.confirm()
+	s.reaches(2, chronos.Query{Stage: chronos.StageSucceeded})
+	b.has("#found", "0 failed executions")
+	b.set("#kept_steps", "")
+	b.has("#found", "1 failed execution")
+	b.quiet()
+}

@@ -1,0 +1,15 @@
+// What speaks against a redrive: work that has expired, and failed steps that would run a second time.
+
+import { count, path } from './dom.js';
+import { get } from './api.js';
+
+// expiredText says how many of some executions or due times have expired.
+export function expiredText(expired, total) {
+  if (expired >= total) return total === 1 ? 'It has expired.' : `All ${count(total)} have expired.`;
+  return `${count(expired)} of them ${expired === 1 ? 'has' : 'have'} expired.`;
+}
+
+export const failedStepsField = { name: 'failed', type: 'checkbox', label: 'Repeat all failed steps. A step whose fallback has succeeded runs again, too, so its work may be done twice.' };
+
+// withRisks reads an execution anew, because a list lacks its risks and steps. If that fails, the next call says why.
+export const withRisks = (x) => get(`/executions/${path(x.id)}`).catch(() => x);
