@@ -32,7 +32,7 @@ export function activityCard(kind, changed) {
   const plot = graph({
     height: 176, scales: { y: countScale(2), backlog: countScale(20) }, // a few that wait are no peak
     axes: [countAxis(), countAxis({ scale: 'backlog', side: 1, stroke: ink('warn'), grid: { show: false } })],
-    series: [bars(ink('work')), bars(ink('retry')), bars(ink('fault')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
+    series: [bars(ink('work')), bars(ink('retry')), bars(ink('fail')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
     tip: (i) => [tipPeriod(items[i]), tipLine('work', 'Succeeded', count(succeeded(items[i]))), tipLine('fault', 'Failed', count(failed(items[i]))),
       items[i].retried > 0 && tipLine('retry', 'Failed, with retries left', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
     drawn: (u) => placeMarks(flags, u, marks.items),

@@ -71,7 +71,7 @@ async function refresh() {
   } catch (error) {
     if (page === current) {
       if (page.error) swap(page.error, failure(error, refresh));
-      else toast(error.message, 'bad');
+      else toast(error.message, 'failed');
     }
   }
   if (page !== current) return;
@@ -100,7 +100,7 @@ function noted(status) {
   setNow(status.now);
   noteStale(status);
   if (status.clustered && leader !== undefined && leader !== status.leader) {
-    toast(status.leader ? `${status.leader} is the leader now` : 'The cluster has no leader', status.leader ? 'good' : 'bad');
+    toast(status.leader ? `${status.leader} is the leader now` : 'The cluster has no leader', status.leader ? 'good' : 'failed');
   }
   if (status.clustered) leader = status.leader || '';
 }

@@ -195,7 +195,7 @@ export function bulkBar(after) {
     } catch (error) {
       const partly = error.uncertain || !error.status || error.status >= 500;
       const text = `${error.detail || error.message}${partly ? ' Some may have been changed; the list shows what is left.' : ''}`;
-      if (node.isConnected) say(error.code === 'raises-level' ? 'warn' : 'bad', text); else toast(text, 'bad');
+      if (node.isConnected) say(error.code === 'raises-level' ? 'warn' : 'failed', text); else toast(text, 'failed');
       if (node.isConnected) after();
     }
     busy = false;

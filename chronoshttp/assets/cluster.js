@@ -2,22 +2,24 @@
 
 import { chip, count, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
+import { about, chipOf, toneOfCodes, withFindings } from './findings.js';
 import { waitText } from './status.js';
-import { statusTiles } from './tiles.js';
+import { statusTiles, toneOfWarning } from './tiles.js';
 import { restoreNotice, restoreText } from './restored.js';
 
 export function clusterPage() {
   const error = h('div'); const warnings = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
 
-  async function update() {
-    const st = await get('/cluster');
+  const update = () => withFindings(get('/cluster'), draw);
+
+  function draw(st, findings) {
     setNow(st.now);
-    swap(warnings, (st.warnings || []).map(warning), restoreNotice(st.restored));
-    swap(tiles, statusTiles(st));
-    swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
+    swap(warnings, (st.warnings || []).map((w) => warning(w, findings)), restoreNotice(st.restored, findings));
+    swap(tiles, statusTiles(st, findings));
+    swap(nodes, st.clustered ? st.members.map((m) => member(m, st, findings)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
       waitText(w),
-      h('span', { class: 'num' }, count(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('There is no backlog'));
+      h('span', { class: 'num' }, count(w.count)), when(w.since, false), w.nobody ? troubleChip('no node has it', 'nobody', findings) : ''])) : empty('There is no backlog'));
     const bad = Object.entries(st.trouble || {});
     swap(trouble, bad.length > 0 && section('Cannot go on', table('Jobs that cannot be scheduled, or cannot finish', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
       bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));
@@ -42,16 +44,19 @@ const bytes = (n) => (n < 1 << 20 ? `${Math.round(n / 1024)} KiB` : `${(n / (1 <
 
 const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-const warning = (w) => h('div', { class: 'notice bad' }, h('p', null, h('strong', null, `${sentence(w.problem)}.`)), h('p', null, sentence(w.advice)));
+const troubleChip = (text, code, findings) => chip(chipOf(toneOfCodes(findings, code)), text);
 
-function member(m, st) {
+const warning = (w, findings) => h('div', { class: `notice ${toneOfWarning(w, findings)}` }, h('p', null, h('strong', null, `${sentence(w.problem)}.`)), h('p', null, sentence(w.advice)));
+
+function member(m, st, findings) {
+  const own = about(findings, 'node', m.node);
   const leads = m.node === st.leader && !st.stale;
   const away = m.removed || m.expired || m.held;
   const unknown = m.stale && m.node !== st.node;
   return h('article', { class: `node ${leads ? 'leads' : ''} ${away || unknown ? 'away' : ''}`, 'aria-label': m.node },
     h('div', { class: 'nodehead' }, h('h2', null, m.node), h('span', { class: 'chips' },
-      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && role(m, st),
-      m.differs && chip('failed', 'state has diverged'), !m.stale && m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
+      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? troubleChip('lease expired', 'node-down', own) : m.held ? chip('missed', 'unschedulable') : !leads && role(m, st),
+      m.differs && troubleChip('state has diverged', 'node-differs', own), !m.stale && m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
     !m.stale && meter(m),
     facts([
       ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.stale ? 'unknown' : m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],

@@ -6,7 +6,7 @@ export function toast(text, kind = 'good') {
   const box = document.getElementById('toasts');
   const el = h('div', { class: `toast ${kind}` }, text);
   box.append(el);
-  setTimeout(() => el.remove(), kind === 'bad' ? 10_000 : 5000);
+  setTimeout(() => el.remove(), kind === 'failed' ? 10_000 : 5000);
 }
 
 // ask shows a question and answers with what was entered, or null. An error of

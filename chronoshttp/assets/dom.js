@@ -111,7 +111,7 @@ export const leftOutStatuses = ['skipped', 'missed', 'dropped'];
 
 const marks = {
   succeeded: '✓', failed: '✕', timed_out: '✕', lost: '✕', canceled: '■', terminated: '■', running: '▶', pending: '○',
-  skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', retrying: '↻', idle: '·',
+  skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', retrying: '↻', idle: '·', alarm: '!',
 };
 
 export const markOf = (kind) => marks[kind] || '·';
@@ -152,14 +152,14 @@ export function table(caption, columns, rows, props) {
 export const empty = (title, text) => h('div', { class: 'empty' }, h('p', { class: 'strong' }, title), text && h('p', null, text));
 
 export function failure(error, retry) {
-  return h('div', { class: 'notice bad', role: 'alert' },
+  return h('div', { class: 'notice failed', role: 'alert' },
     h('p', { class: 'strong' }, error.title || 'Cannot read this'),
     h('p', null, error.detail || error.message || String(error)),
     retry && h('button', { type: 'button', on: { click: error.retry || retry } }, 'Try again'));
 }
 
 // complainIn returns a function that shows in a node why a read has failed.
-export const complainIn = (node) => (e) => swap(node, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
+export const complainIn = (node) => (e) => swap(node, h('p', { class: 'notice failed', role: 'alert' }, e.detail || e.message));
 
 export const facts = (pairs) => h('dl', { class: 'facts' }, pairs.filter(Boolean).map(([name, value]) => h('div', null, h('dt', null, name), h('dd', null, value))));
 export const section = (title, ...children) => h('section', { class: 'card' }, h('h2', null, title), ...children);

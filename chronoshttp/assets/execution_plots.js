@@ -9,7 +9,7 @@ function scatter(title, valueOf) {
   let xs = [];
   const caption = h('figcaption');
   const dots = (color) => ({ paths: () => null, points: { show: true, size: 6, width: 0, fill: ink(color, 0.75) } });
-  const plot = graph({ height: 190, ...durationScale, series: [dots('run'), dots('bad')], tip: (i) => describe(xs[i]) });
+  const plot = graph({ height: 190, ...durationScale, series: [dots('good'), dots('fail')], tip: (i) => describe(xs[i]) });
   const node = h('figure', { class: 'plot' }, caption, plot.node);
 
   function show(all, { from, to }) {

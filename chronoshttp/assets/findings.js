@@ -7,6 +7,14 @@ import { repairOf } from './repairs.js';
 // readFindings reads all findings, or those of a job as if there were no other jobs.
 export const readFindings = async (job) => (await get(`/findings${query({ job })}`)).items;
 
+// withFindings lets a page draw what it has read, with the findings. If those fail, it draws the page without them, and then throws.
+export async function withFindings(read, draw) {
+  const found = readFindings();
+  const [value, findings] = await Promise.all([read, found.catch(() => [])]);
+  draw(value, findings);
+  await found;
+}
+
 // about returns the findings whose subject has a job or a kind, most urgent first.
 export const about = (findings, field, name) => findings.filter((f) => f.subject[field] === name);
 
@@ -23,6 +31,11 @@ const atFirst = 5; // findings in a card
 
 export const toneOf = (f) => (f.on_list ? 'listed' : f.severity === 'warning' ? 'warn' : 'bad');
 
+export const isAlarm = (f) => toneOf(f) === 'bad';
+
+// toneOfCodes is the tone of a trouble that a page reads from the status. Only an alarm with one of the codes makes it red.
+export const toneOfCodes = (findings, ...codes) => (findings.some((f) => isAlarm(f) && codes.includes(f.code)) ? 'bad' : 'warn');
+
 const urgentOf = (findings) => findings.filter((f) => !f.on_list);
 const listOf = (findings) => findings.filter((f) => f.on_list);
 
@@ -35,8 +48,11 @@ export function verdictOf(findings, status) {
   return ['good', status.partial ? 'None of your jobs needs attention' : 'All is well'];
 }
 
+// chipOf returns the kind of chip for a tone.
+export const chipOf = (tone) => ({ bad: 'alarm', warn: 'missed', listed: 'listed' })[tone];
+
 // findingMark marks a row with the most urgent of its findings.
-export const findingMark = ([f]) => f && h('span', { class: 'finding', title: f.text }, chip({ bad: 'failed', warn: 'missed', listed: 'listed' }[toneOf(f)], f.code.replaceAll('-', ' ')));
+export const findingMark = ([f]) => f && h('span', { class: 'finding', title: f.text }, chip(chipOf(toneOf(f)), `${isAlarm(f) ? 'alarm: ' : ''}${f.code.replaceAll('-', ' ')}`));
 
 // findingsCard shows the most urgent findings, and the others on request. The entries of the list come last.
 export function findingsCard() {

@@ -135,7 +135,7 @@ const then = (act, after) => async () => {
   try {
     if (await act()) after();
   } catch (error) {
-    toast(error.detail || error.message, 'bad');
+    toast(error.detail || error.message, 'failed');
   }
 };
 

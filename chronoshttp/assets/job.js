@@ -5,7 +5,7 @@ import { get, may, most, query } from './api.js';
 import { cancelBackfill, dismissButton, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
-import { findingsCard, findingsOfJob, toneOf } from './findings.js';
+import { findingMark, findingsCard, findingsOfJob, toneOf } from './findings.js';
 import { schedulesCard } from './group_schedules.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { withPayloads } from './item.js';
@@ -29,6 +29,7 @@ export function jobPage(id) {
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
   let tone = ''; // of the notice about failures
+  const verdict = h('span', { class: 'chips', hidden: true });
   const again = () => update().catch(complainIn(error));
   const groups = pausedGroupsCard(id, again); const schedules = schedulesCard(id, again); const attention = findingsCard();
 
@@ -85,7 +86,7 @@ export function jobPage(id) {
     swap(error);
     body.hidden = false;
     xs = history.items.slice(0, 100);
-    swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
+    swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster, verdict), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
       job ? h('span', { class: 'buttons' }, dismissButton(job, again), skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job, cluster));
     about.parentElement.hidden = !job;
@@ -102,6 +103,8 @@ export function jobPage(id) {
     swap(changes, await changesOf(id, cluster.restored));
     const findings = await findingsOfJob(id); // last, so that the buttons work even if this fails
     attention.show(findings.filter((f) => f.code !== 'failing' || !job?.state.unrepaired)); // those have a notice
+    swap(verdict, findingMark(findings.filter((f) => !f.on_list)));
+    verdict.hidden = !verdict.firstChild;
     tone = findings.length ? toneOf(findings.find((f) => f.code === 'failing') ?? findings[0]) : '';
     trouble.querySelector('#unrepaired')?.setAttribute('class', `notice call ${tone}`);
   }

@@ -20,7 +20,7 @@ export function declaredNotice(job, effect) {
 
 async function remove(job) {
   const st = job.state;
-  const phases = await readPhases({ job: job.id }).catch((problem) => toast(problem.message, 'bad'));
+  const phases = await readPhases({ job: job.id }).catch((problem) => toast(problem.message, 'failed'));
   if (!phases) return null;
   const losses = [st.schedules && `drop ${schedulesText(st)} for good`, st.triggers && `cancel ${plural(st.triggers, 'trigger')} for later`].filter(Boolean).join(', and ');
   const drop = field({ name: 'drop_triggers', type: 'checkbox', label: `Also ${losses || 'cancel the triggers that wait, and drop any schedules of groups'}` });

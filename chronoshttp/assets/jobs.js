@@ -5,6 +5,8 @@ import { pageParams, setPageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
+import { about, findingMark, isAlarm, withFindings } from './findings.js';
+import { urgentOfJob } from './job_alarms.js';
 import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
 import { byUrgency, jobsHref, kindLink, kindName } from './kinds.js';
@@ -75,27 +77,33 @@ export function jobsPage() {
     const mine = ++turn;
     const q = search.text();
     const cluster = get('/cluster');
-    const [jobs, status] = await Promise.all([cluster.then((st) => readJobs(view, { q, kind, labels: label.value.trim() }, shown, st)), cluster, search.update()]);
-    if (mine !== turn) return; // the filter has changed since
+    const read = Promise.all([cluster.then((st) => readJobs(view, { q, kind, labels: label.value.trim() }, shown, st)), cluster, search.update()]);
+    await withFindings(read, ([jobs, status], findings) => {
+      if (mine === turn) draw(jobs, status, findings); // or the filter has changed since
+    });
+  }
+
+  function draw(jobs, status, findings) {
     setNow(status.now);
     swap(error);
-    swap(restored, restoreNotice(status.restored));
-    swap(tiles, statusTiles(status));
+    swap(restored, restoreNotice(status.restored, findings));
+    swap(tiles, statusTiles(status, findings));
     tabs.forEach((tab, i) => { tab.lastChild.textContent = countOf(jobs.summary, views[i][2]); });
     const { more } = jobs;
     swap(found, !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`);
     folds.hidden = !jobs.folded.length;
-    swap(folds, !folds.hidden && foldedTable(jobs.folded));
+    swap(folds, !folds.hidden && foldedTable(jobs.folded, findings));
     selection.show(jobs.items.map((job) => job.id));
     if (!jobs.items.length && jobs.folded.length) { swap(list); return; }
     if (!jobs.items.length) {
-      const filtered = q || kind || view[0] || label.value;
+      const filtered = search.text() || kind || view[0] || label.value;
       swap(list, filtered ? empty('No matching jobs', 'Change or clear the filter above.')
         : empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'));
       return;
     }
+    const rows = jobs.items.map((job) => ({ job, urgent: urgentOfJob(job, findings, status) })).sort((a, b) => b.urgent.some(isAlarm) - a.urgent.some(isAlarm));
     swap(list, table('Jobs', ['Job', 'Schedule', 'State', 'Next due', 'Last run', { name: 'Actions', hidden: true, class: 'end' }],
-      jobs.items.map((job) => row(job, status, again, selection))),
+      rows.map(({ job, urgent }) => row(job, urgent, status, again, selection))),
     more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown += pageSize; again(); } } }, 'Show more')));
   }
 
@@ -118,8 +126,8 @@ function countOf(summary, name) {
 const right = (name) => ({ name, class: 'right' });
 const figure = (n) => h('span', { class: n ? 'num' : 'faint' }, n ? count(n) : '–');
 
-const foldedTable = (kinds) => table('Kinds with many jobs', ['Kind', right('Backlog'), right('Succeeded in 24 h'), right('Failed in 24 h'), { name: 'Jobs', class: 'end' }], byUrgency(kinds).map((k) => [
-  kindLink(k.name), figure(k.backlog), figure(succeeded(k.last_day)),
+const foldedTable = (kinds, findings) => table('Kinds with many jobs', ['Kind', right('Backlog'), right('Succeeded in 24 h'), right('Failed in 24 h'), { name: 'Jobs', class: 'end' }], byUrgency(kinds, findings).map((k) => [
+  [kindLink(k.name), ' ', findingMark(about(findings, 'kind', k.name))], figure(k.backlog), figure(succeeded(k.last_day)),
   failed(k.last_day) > 0 ? h('a', { href: executionsHref({ kind: k.name, stage: 'failed', ended: '24h' }), class: 'num wrong', 'data-key': `failures ${k.name}` }, count(failed(k.last_day))) : figure(0),
   h('a', { href: jobsHref({ kind: k.name }), 'aria-label': `Show the ${plural(k.jobs, 'job')} of ${kindName(k.name)}`, 'data-key': `unfold ${k.name}` }, `Show ${plural(k.jobs, 'job')}`)]));
 
@@ -158,14 +166,14 @@ function selectionBar(after) {
   };
 }
 
-function row(job, cluster, after, selection) {
+function row(job, urgent, cluster, after, selection) {
   const d = job.definition; const st = job.state; const next = nextOf(job);
   const trouble = cluster.trouble?.[job.id]; const error = st.unrepaired_error || st.last_error;
   return [
     h('div', { class: 'jobcell' }, h('div', { class: 'jobname' }, selection.box(job.id), jobLink(job.id)), d.description && h('div', { class: 'faint' }, d.description),
       d.labels && h('div', { class: 'labels' }, Object.entries(d.labels).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)))),
     h('div', { class: 'words' }, h('span', { class: !d.schedule && !job.state.schedules && 'faint' }, whenText(job)), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
-    [jobState(job, cluster), error && h('div', { class: 'wrong short', title: error }, error), trouble && h('div', { class: 'wrong' }, trouble), st.paused && st.pause_note && h('div', { class: 'faint short', title: st.pause_note }, st.pause_note)],
+    [jobState(job, cluster, findingMark(urgent)), error && h('div', { class: 'wrong short', title: error }, error), trouble && h('div', { class: 'wrong' }, trouble), st.paused && st.pause_note && h('div', { class: 'faint short', title: st.pause_note }, st.pause_note)],
     [!next.at && st.schedules > 0 && !st.paused ? h('span', { class: 'faint' }, 'per group') : when(next.at), next.note && h('div', { class: 'faint note' }, next.note)],
     st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false)) : h('span', { class: 'faint never' }, 'no result yet'),
     jobButtons(job, after),

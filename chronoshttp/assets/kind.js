@@ -4,9 +4,10 @@ import { complainIn, count, empty, executionsHref, h, jobLink, plural, setNow, s
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
 import { byJobCard } from './by_job.js';
-import { about, findingsCard, readFindings } from './findings.js';
+import { about, findingMark, findingsCard, readFindings } from './findings.js';
 import { groupsCard, readGroups } from './groups.js';
 import { withPayloads } from './item.js';
+import { urgentOfJob } from './job_alarms.js';
 import { jobsHref, kindName, trendOf, withGroups } from './kinds.js';
 import { ledger } from './ledger.js';
 import { ageOf, medianOf, readKinds, takes, whyNotCounted } from './numbers.js';
@@ -52,7 +53,8 @@ export function kindPage(name) {
     const someJobs = await get(`/jobs${query({ kind: name, limit: rows })}`); // last, because it is slow after many failures
     jobs.hidden = false;
     swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
-      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)), jobState(job, st)])) : empty('It has no jobs any more'));
+      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)),
+        jobState(job, st, findingMark(urgentOfJob(job, findings, st)))])) : empty('It has no jobs any more'));
     await byJob.update();
   }
 

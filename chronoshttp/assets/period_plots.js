@@ -5,7 +5,7 @@ import { extent, middles } from './activity.js';
 import { durationScale, graph, ink, tipLine, tipPeriod } from './graph.js';
 import { millis, sum } from './numbers.js';
 
-const lines = [['max', 'Longest', 'faint'], ['p95', '95th percentile', 'odd'], ['p50', 'Median', 'accent']]; // the last lies on top
+const lines = [['max', 'Longest', 'faint'], ['p95', '95th percentile', 'run'], ['p50', 'Median', 'accent']]; // the last lies on top
 
 function periodPlot(title, field) {
   let items = [];

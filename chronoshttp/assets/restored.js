@@ -1,6 +1,7 @@
 // What the pages say about the restore of a backup.
 
 import { at, executionsHref, h, localTime, now, plural } from './dom.js';
+import { toneOfCodes } from './findings.js';
 
 const loudFor = 24 * 3_600_000; // afterwards only the page of the cluster mentions a restore
 
@@ -22,4 +23,4 @@ export const restoreText = (r) => [
 // needsLook reports whether a restore of the last day has left something out.
 const needsLook = (r) => Boolean(r) && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
 
-export const restoreNotice = (r) => needsLook(r) && h('p', { class: `notice ${r.complete ? 'warn' : 'bad'}` }, restoreText(r));
+export const restoreNotice = (r, findings) => needsLook(r) && h('p', { class: `notice ${r.complete ? 'warn' : toneOfCodes(findings, 'restored')}` }, restoreText(r));

@@ -2,7 +2,7 @@
 
 import { h, swap, when } from './dom.js';
 
-const node = h('div', { id: 'stale', class: 'notice bad stale', role: 'status', hidden: true });
+const node = h('div', { id: 'stale', class: 'notice warn stale', role: 'status', hidden: true });
 
 export function noteStale(st) {
   if (!node.isConnected) document.getElementById('main').before(node);

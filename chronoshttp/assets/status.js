@@ -108,7 +108,8 @@ export function jobStates(job, cluster) {
 
 export const unrepairedHref = (job) => executionsHref({ stage: 'failed', job, ended: '24h' });
 
-export const jobState = (job, cluster) => h('span', { class: 'chips' }, jobStates(job, cluster).map(([kind, text, href]) => (
+// jobState shows the states of a job, after the mark of its most urgent finding.
+export const jobState = (job, cluster, mark) => h('span', { class: 'chips' }, mark, jobStates(job, cluster).map(([kind, text, href]) => (
   href ? h('a', { href, class: 'unrepaired', 'data-key': `unrepaired ${job.id}` }, chip(kind, text)) : chip(kind, text))));
 
 export const schedulesText = (st) => plural(st.schedules, 'group schedule');

@@ -45,7 +45,7 @@ func TestPageAgreesAboutEachTrouble(t *testing.T) {
 			b.visit("")
 			if trouble.Urgency == troubles.OnList {
 				b.has("h1.listed", "No alarm. 1 entry on the list.")
-				b.wait("!document.querySelector('#attention :is(.bad, .warn), .finding :is(.failed, .missed)')")
+				b.wait("!document.querySelector('#attention :is(.bad, .warn), .finding :is(.alarm, .missed)')")
 			} else {
 				b.has(map[troubles.Urgency]string{troubles.Red: "h1.bad", troubles.Yellow: "h1.warn"}[trouble.Urgency], "1 thing needs attention")
 			}

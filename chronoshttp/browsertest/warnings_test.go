@@ -12,6 +12,7 @@ func TestWarningsAreShown(t *testing.T) {
 	b.open(newSingle(t, chronos.Options{}, nil).base, "timeline")
 	b.says(`((real) => { window.fetch = async (url, options) => {
 		const answer = await real(url, options);
+		if (String(url).endsWith('/findings')) return Response.json({ items: [{ code: 'no-spare-voter', severity: 'critical', subject: {} }] });
 		if (!String(url).endsWith('/cluster')) return answer;
 		const warnings = [{ kind: 'no_spare_voter', problem: 'node <b>c</b> is missing', advice: 'start it' }];
 		return Response.json({ ...await answer.json(), warnings });
