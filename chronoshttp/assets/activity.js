@@ -3,6 +3,7 @@
 import { count, executionsHref, h, plural, span, swap } from './dom.js';
 import { pageParams, setPageParams } from './address.js';
 import { get, query } from './api.js';
+import { failedIn } from './failure_counts.js';
 import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
 import { groupsHref } from './groups.js';
 import { markList, placeMarks, readMarks } from './marks.js';
@@ -34,7 +35,7 @@ export function activityCard(kind, changed) {
     axes: [countAxis(), countAxis({ scale: 'backlog', side: 1, stroke: ink('warn'), grid: { show: false } })],
     series: [bars(ink('work')), bars(ink('retry')), bars(ink('fail')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
     tip: (i) => [tipPeriod(items[i]), tipLine('work', 'Succeeded', count(succeeded(items[i]))), tipLine('fault', 'Failed', count(failed(items[i]))),
-      items[i].retried > 0 && tipLine('retry', 'Failed, with retries left', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
+      items[i].retried > 0 && tipLine('retry', 'Retried', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
     drawn: (u) => placeMarks(flags, u, marks.items),
   });
   const tabs = periods.map((p) => h('button', { type: 'button', 'data-last': p[0], 'aria-pressed': String(p === period), on: { click: () => choose(p) } }, p[1]));
@@ -69,10 +70,10 @@ export function activityCard(kind, changed) {
     const figure = (key, value, name, href) => h('a', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
       h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
     const ended = (stage) => executionsHref({ kind, stage, ended: period[0] });
-    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, `failed in ${period[0].replace(/\d+/, '$& ')}`, ended('failed')),
+    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, failedIn(period[0]), ended('failed')),
       retried > 0 && figure('retry', retried, 'retried', executionsHref({ kind, stage: 'retrying' })), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
     plot.show([middles(items), ...[attempts, failedAttempts, failed].map((of) => items.map((a) => of(a) || null)), items.map((a) => a.backlog)], {
-      from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. ${plural(retried, 'attempt')} failed with retries left. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
+      from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. Chronos retried ${plural(retried, 'attempt')}. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
     });
     swap(units, h('span', null, `per ${found.per}`), h('span', null, 'backlog'));
     swap(changes, markList(marks));

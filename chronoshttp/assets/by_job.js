@@ -36,7 +36,7 @@ export function byJobCard(kind, change) {
   function drawJobs(jobs, some) {
     const more = h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown = rowBound; drawJobs(jobs, some); } } }, 'Show more');
     rows.hidden = !jobs.length;
-    swap(rows, jobs.length > 0 && table('By job', ['Job', ...['Ran', 'Failed', 'Late, median', 'Late, p95', 'Late, max', 'Duration, median', 'Duration, p95', 'Duration, max'].map((name) => ({ name, class: 'right' }))],
+    swap(rows, jobs.length > 0 && table('By job', ['Job', ...['Ran', 'Failed executions', 'Late, median', 'Late, p95', 'Late, max', 'Duration, median', 'Duration, p95', 'Duration, max'].map((name) => ({ name, class: 'right' }))],
       jobs.slice(0, shown).map(([name, of]) => line(name, of))),
     h('p', { class: 'faint remark' }, `The table counts ${some}.`, jobs.length > shown && ` It shows ${shown} of ${count(jobs.length)} jobs, failing ones first.`),
     jobs.length > shown && shown < rowBound && h('p', { class: 'more' }, more));

@@ -5,7 +5,8 @@ import { get, may, most, query } from './api.js';
 import { cancelBackfill, dismissButton, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
-import { findingMark, findingsCard, findingsOfJob, toneOf } from './findings.js';
+import { unrepairedText } from './failure_counts.js';
+import { findingMark, findingsCard, findingsOfJob } from './findings.js';
 import { schedulesCard } from './group_schedules.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { withPayloads } from './item.js';
@@ -26,10 +27,8 @@ export function jobPage(id) {
   const head = h('div', { class: 'head' }, h('h1', null, id));
   const about = h('div'); const next = h('div'); const lanes = h('div', { class: 'chart' }); const plots = executionPlots();
   const rows = h('div'); const versions = h('div'); const backfills = h('div'); const changes = h('div'); const diff = h('div', { 'aria-live': 'polite' });
-  const trouble = h('div'); const links = h('div', { class: 'links' });
+  const verdict = h('span', { class: 'chips', hidden: true }); const unrepaired = h('div'); const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
-  let tone = ''; // of the notice about failures
-  const verdict = h('span', { class: 'chips', hidden: true });
   const again = () => update().catch(complainIn(error));
   const groups = pausedGroupsCard(id, again); const schedules = schedulesCard(id, again); const attention = findingsCard();
 
@@ -90,7 +89,7 @@ export function jobPage(id) {
       job ? h('span', { class: 'buttons' }, dismissButton(job, again), skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job, cluster));
     about.parentElement.hidden = !job;
-    swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job, tone), xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
+    swap(trouble, xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
     swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Show those that wait'),
       h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Search and filter'));
     swap(next, nextTimes(job, due));
@@ -102,14 +101,13 @@ export function jobPage(id) {
     swap(backfills, job && await backfillsOf(id, again));
     swap(changes, await changesOf(id, cluster.restored));
     const findings = await findingsOfJob(id); // last, so that the buttons work even if this fails
-    attention.show(findings.filter((f) => f.code !== 'failing' || !job?.state.unrepaired)); // those have a notice
+    attention.show(findings);
     swap(verdict, findingMark(findings.filter((f) => !f.on_list)));
     verdict.hidden = !verdict.firstChild;
-    tone = findings.length ? toneOf(findings.find((f) => f.code === 'failing') ?? findings[0]) : '';
-    trouble.querySelector('#unrepaired')?.setAttribute('class', `notice call ${tone}`);
+    swap(unrepaired, job?.state.unrepaired > 0 && !findings.some((f) => f.code === 'failing') && unrepairedNotice(job));
   }
 
-  const body = h('div', { hidden: true }, attention.node, trouble, groups.node, schedules.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
+  const body = h('div', { hidden: true }, attention.node, unrepaired, trouble, groups.node, schedules.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
     h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', plots.node), section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(lanes, draw);
   return {
@@ -132,9 +130,10 @@ function summary(job) {
   return h('p', null, whenText(job), next.at && [' · next due ', when(next.at, false), next.note && ` (${next.note})`]);
 }
 
-function unrepairedNotice({ id, state: st }, tone) {
-  return h('div', { class: `notice call ${tone}`, id: 'unrepaired' },
-    h('div', null, h('p', { class: 'strong' }, `${plural(st.unrepaired, 'failure')} of the last 24 hours ${st.unrepaired === 1 ? 'has' : 'have'} not been repaired`),
+// unrepairedNotice is for failures without a finding, such as those for which a later run has made up.
+function unrepairedNotice({ id, state: st }) {
+  return h('div', { class: 'notice call', id: 'unrepaired' },
+    h('div', null, h('p', { class: 'strong' }, unrepairedText(st.unrepaired)),
       h('p', null, 'The last one ', when(st.unrepaired_at, false), st.unrepaired_error && `: ${st.unrepaired_error}`)),
     h('a', { href: unrepairedHref(id), class: 'button', 'data-key': 'repair' }, 'Show failures'));
 }
@@ -164,7 +163,7 @@ function concurrency(c) {
 async function backfillsOf(job, after) {
   const { items } = await get(`/jobs/${path(job)}:backfills`);
   if (!items.length) return null;
-  return section('Backfills', table('Backfills, newest first', ['Due times', 'Started', 'Waiting', 'Running', 'Succeeded', 'Failed', 'Others', { name: 'Actions', hidden: true, class: 'end' }], items.map((b) => [
+  return section('Backfills', table('Backfills, newest first', ['Due times', 'Started', 'Waiting', 'Running', 'Succeeded', 'Failed executions', 'Others', { name: 'Actions', hidden: true, class: 'end' }], items.map((b) => [
     [when(b.first), ' to ', when(b.last)], when(b.at), ...[b.waiting, b.running, b.succeeded, b.failed, b.canceled + b.skipped].map(String),
     b.waiting > 0 && may('cancel') && h('button', { type: 'button', class: 'small danger', 'aria-label': `Cancel the backfill from ${b.first}`, 'data-key': `backfill ${b.id}`, on: { click: async () => { if (await cancelBackfill(job, b)) after(); } } }, 'Cancel')])));
 }

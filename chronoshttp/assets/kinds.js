@@ -2,6 +2,7 @@
 
 import { clock, count, failures, h, kindHref, now, plural, relative, span, table } from './dom.js';
 import { query } from './api.js';
+import { failedIn } from './failure_counts.js';
 import { about, findingMark } from './findings.js';
 import { ageOf, attempts, failed, failedAttempts, medianOf, recentOf, rounded, share, sum, takes } from './numbers.js';
 
@@ -48,7 +49,7 @@ function backlog(kind) {
 function rates(kind) {
   const { period, rate, unit } = recentOf(kind);
   const failing = failedAttempts(period) > 0 && figure(share(failedAttempts(period), attempts(period)), 'wrong');
-  const earlier = !failing && failed(kind.last_hour) > 0 && `${count(failed(kind.last_hour))} in the last hour`;
+  const earlier = !failing && failed(kind.last_hour) > 0 && `${count(failed(kind.last_hour))} ${failedIn('1h')}`;
   const note = kind.retrying > 0 ? `${count(kind.retrying)} to retry` : earlier;
   return [attempts(kind.last_day) > 0 ? figure(`${rounded(rate)}/${unit}`) : none(), failing || note ? [failing, note && h('span', { class: 'faint note' }, ` ${note}`)] : none()];
 }
@@ -70,5 +71,5 @@ const right = (name) => ({ name, class: 'right' });
 const row = (k, findings) => [[kindLink(k.name), ' ', h('span', { class: 'faint note nowrap' }, plural(k.jobs, 'job')), ' ', findingMark(findings)], ...backlog(k), ...rates(k), ...durations(k, findings)];
 
 export const kindsTable = (kinds, findings) => table('Kinds of work, those that need attention first',
-  ['Kind', right('Backlog'), right('Oldest'), { name: 'Trend', class: 'bare' }, right('Attempts'), right('Failed'), right('Takes'), right('Last week')],
+  ['Kind', right('Backlog'), right('Oldest'), { name: 'Trend', class: 'bare' }, right('Attempts'), right('Failed attempts'), right('Takes'), right('Last week')],
   kinds.map((k) => row(k, about(findings, 'kind', k.name))), { class: 'kinds brief' });

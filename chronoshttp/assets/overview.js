@@ -116,6 +116,6 @@ function keptCounts(counts, st) {
   const figure = (stage, name, ended) => h('a', { class: 'figure', href: executionsHref({ stage, ended }), 'data-key': `kept ${stage}` },
     h('span', { class: 'value num' }, `${count(counts[stage].count)}${counts[stage].count_is_floor ? '+' : ''}`), h('span', { class: 'name' }, name));
   return [h('h2', null, 'Executions'),
-    h('div', { class: 'figures' }, figure('running', 'running'), figure('waiting', 'waiting, also for later'), figure('retrying', 'retrying'), figure('succeeded', 'succeeded in 24 h', '24h'), figure('failed', 'failed in 24 h', '24h')),
+    h('div', { class: 'figures' }, figure('running', 'running'), figure('waiting', 'waiting, also for later'), figure('retrying', 'retrying'), figure('succeeded', 'successful executions of 24 h', '24h'), figure('failed', 'failed executions of 24 h', '24h')),
     h('p', { class: 'faint remark' }, whyNotCounted(st), ' So these numbers count what the history has kept.')];
 }

@@ -3,6 +3,7 @@
 import { absolute, at, count, executionHref, h, jobLink, kindHref, markOf, path, plural, span, table, when } from './dom.js';
 import { get, query } from './api.js';
 import { lasted } from './charts.js';
+import { failedIn } from './failure_counts.js';
 import { about, findingMark, isFirstOfItsSort } from './findings.js';
 import { failed, isLarge } from './numbers.js';
 import { statusText } from './status.js';
@@ -35,7 +36,7 @@ const findingsOf = (job, findings) => [...about(findings, 'job', job.id), ...abo
 function figuresOf(kind) {
   const failures = kind?.jobs === 1 ? failed(kind.last_hour) : 0;
   const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`,
-    failures > 0 && `${count(failures)} failed in 1 h`].filter(Boolean).join(', ');
+    failures > 0 && `${count(failures)} ${failedIn('1h')}`].filter(Boolean).join(', ');
   return text && [' · ', h('a', { href: kindHref(kind.name) }, text)];
 }
 

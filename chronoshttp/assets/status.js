@@ -2,6 +2,7 @@
 // table can check them against every state.
 
 import { chip, count, executionsHref, h, now, plural } from './dom.js';
+import { inRowText, unrepairedText } from './failure_counts.js';
 
 const words = (name) => name.replaceAll('_', ' ');
 
@@ -91,8 +92,8 @@ function idleText({ definition: d, state: st }) {
 export function jobStates(job, cluster) {
   const st = job.state; const lacks = jobLack(job, cluster);
   const states = [
-    st.unrepaired > 0 && ['failed', plural(st.unrepaired, 'unrepaired failure'), unrepairedHref(job.id)],
-    st.failures > (st.unrepaired || 0) && ['failed', st.failures === 1 ? 'no success since it failed' : `${count(st.failures)} failures in a row`],
+    st.unrepaired > 0 && ['failed', unrepairedText(st.unrepaired), unrepairedHref(job.id)],
+    st.failures > (st.unrepaired || 0) && ['failed', inRowText(st.failures)],
     st.overdue && ['missed', 'overdue'],
     lacks && ['missed', lacks],
     !st.retiring && cluster.trouble?.[job.id] && ['missed', 'cannot be scheduled'],

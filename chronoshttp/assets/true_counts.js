@@ -2,6 +2,7 @@
 
 import { count, h } from './dom.js';
 import { get, query } from './api.js';
+import { failedIn } from './failure_counts.js';
 import { failed, ifCounted, succeeded } from './numbers.js';
 
 const lengths = { '1h': '1h', '24h': '24h', '7d': '168h' };
@@ -11,5 +12,5 @@ export async function trueCounts({ kind, job, group, key, text, ended }) {
   const last = !job && !group && !key && !text && lengths[ended];
   const all = last && await ifCounted(await get('/cluster'), async () => (await get(`/activity${query({ kind, last, step: last })}`)).items[0]);
   return h('p', { class: 'faint remark', id: 'true-counts' }, 'These numbers count what the history has kept.',
-    all && [' In all, ', h('strong', null, `${count(succeeded(all))} succeeded`), ' and ', h('strong', null, `${count(failed(all))} failed`), ' in this period, including failures that were repaired.']);
+    all && [' In all, ', h('strong', null, `${count(succeeded(all))} succeeded`), ' and ', h('strong', null, `${count(failed(all))} ${failedIn(ended)}`), ', including failures that were repaired.']);
 }

@@ -38,7 +38,7 @@ func TestCrowd(t *testing.T) {
 	b.open(s.base, "cluster")
 	failures := withComma(*crowdJobs / 10)
 	for _, page := range [][2]string{
-		{"", "connection refused"}, {"kinds/h", "connection refused"}, {"jobs?kind=h", "100 of "}, {"jobs", "Failing " + withComma(*crowdJobs/100)}, {"jobs/customer%2F0000099", "10 failures"}, {"executions", "At least"},
+		{"", "connection refused"}, {"kinds/h", "connection refused"}, {"jobs?kind=h", "100 of "}, {"jobs", "Failing " + withComma(*crowdJobs/100)}, {"jobs/customer%2F0000099", "10 unrepaired failures"}, {"executions", "At least"},
 		{"executions?job=customer%2F0000007", "10 executions"}, {"executions?group=none", "0 executions"}, {"executions?stage=failed&ended=24h", failures + " failed executions"},
 	} {
 		began = time.Now()

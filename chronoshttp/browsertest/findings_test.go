@@ -91,7 +91,8 @@ func TestListStandsBelowOtherFindings(t *testing.T) {
 	b.has("h1.listed", "No alarm. 1 entry on the list.")
 	b.inspect("overview-no-alarm", 760)
 	b.visit("jobs/mail")
-	b.has("#unrepaired.listed", "4 failures")
+	b.has("#attention .listed", "4 executions of job mail")
+	b.has(".head", "4 unrepaired failures in 24 h")
 	b.quiet()
 }
 

@@ -149,7 +149,8 @@ func TestIncident(t *testing.T) {
 	b.has("main", "customer107@example.com")
 	b.inspect("execution", 900)
 	b.visit("jobs/mail%2Freminder")
-	b.has("main .notice", "60 failures")
+	b.has("#attention", "60 executions of job mail/reminder")
+	b.has(".head", "60 unrepaired failures in 24 h")
 	b.has("#history", "succeeded") // not hidden by what waits
 	b.wait("document.querySelector('#history').getBoundingClientRect().top < 400")
 	b.inspect("job-failures", 1300)

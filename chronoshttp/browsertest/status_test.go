@@ -90,7 +90,7 @@ func TestStatusTexts(t *testing.T) {
 		"reminders":       "300 triggers for later | only when triggered | due a trigger",
 		"paused":          "paused; 1 trigger held | Every | The job is paused.",
 		"holds":           "paused, holds everything; 1 in line | only when triggered | The job is paused.",
-		"self-paused":     "1 unrepaired failure; paused itself | only when triggered | The job is paused.",
+		"self-paused":     "1 unrepaired failure in 24 h; paused itself | only when triggered | The job is paused.",
 		"retired":         "no longer declared; 1 unfinished | nothing new starts | No program declares it. It is removed when its executions have ended.",
 	} {
 		got := b.says(fmt.Sprintf(`Promise.all([get('/jobs/%s'), get('/cluster')]).then(([job, cluster]) => { const next = status.nextOf(job); return [
