@@ -11,11 +11,14 @@ export function withValue(object, path, value) {
   return { ...object, [key]: rest.length ? withValue(object?.[key], rest.join('.'), value) : value };
 }
 
+// shortDuration writes 2h0m0s as 2h.
+export const shortDuration = (text) => text.replace(/([hm])0s$/, '$1').replace(/h0m$/, 'h');
+
 // A kind converts between a value and its text. read also gets the stored value, and throws what is wrong.
 const text = { show: (v) => v ?? '', read: (t) => t || undefined };
 const word = { ...text, read: (t) => t.trim() || undefined };
 const flag = { show: (v) => (v ? 'on' : ''), read: (t) => Boolean(t) || undefined, props: { type: 'checkbox', wide: true } };
-const duration = { ...word, show: (v) => (v ?? '').replace(/([hm])0s$/, '$1').replace(/h0m$/, 'h') };
+const duration = { ...word, show: (v) => shortDuration(v ?? '') };
 const number = {
   show: (v) => String(v?.rawJSON ?? v ?? ''),
   read(t) {

@@ -3,6 +3,7 @@
 import { at, chip, complainIn, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { cancelBackfill, dismissButton, jobButtons, rollback, skipButton } from './actions.js';
+import { alarmNotice } from './alarm_label.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
 import { unrepairedText } from './failure_counts.js';
@@ -89,7 +90,7 @@ export function jobPage(id) {
       job ? h('span', { class: 'buttons' }, dismissButton(job, again), skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job, cluster));
     about.parentElement.hidden = !job;
-    swap(trouble, xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
+    swap(trouble, job && alarmNotice(job), xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
     swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Show those that wait'),
       h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Search and filter'));
     swap(next, nextTimes(job, due));

@@ -127,7 +127,12 @@ func TestJobsThatShareAnAlarmAreRed(t *testing.T) {
 	st := newStage(t)
 	ids := []string{"a", "b", "c", "d", "e", "f", "g", "idle"}
 	play := st.start(t)
-	play(func(s *troubles.Service) { breakJobs(s, 7, ids...) })
+	play(func(s *troubles.Service) {
+		breakJobs(s, 7, ids...)
+		s.MustPut(chronos.Job{ID: "muted", Handler: "broken", Labels: map[string]string{chronos.AlarmLabel: "off"}})
+		s.MustTrigger("muted", chronos.TriggerRequest{})
+		s.Pass(time.Minute)
+	})
 	b.open(st.base, "")
 	b.has("h1.bad", "1 thing needs attention")
 	b.visit("jobs")
