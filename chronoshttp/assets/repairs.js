@@ -23,7 +23,8 @@ const filterOf = ({ status = [], ended_from: since, error_group: error, expired,
 // repairOf returns the label and the address of a finding's link. kinds are those of /kinds, as far as they are known.
 export function repairOf({ code, subject, since, selection }, kinds) {
   const scope = isLarge(subject.kind, kinds) ? { kind: subject.kind } : { job: subject.job };
-  const ended = (filter) => ['Repair or dismiss', executionsHref({ ...filter, ended: 'between', from: localTime(new Date(since)) })];
+  // Without a selection, nothing says whether the work has expired, so the link advises nothing.
+  const ended = (filter) => ['See the executions', executionsHref({ ...filter, ended: 'between', from: localTime(new Date(since)) })];
   const inStage = (stage) => (selection ? [selection.expired ? 'Dismiss' : 'Repair or dismiss', executionsHref({ ...filterOf(selection), stage })] : ended({ ...scope, stage }));
   switch (code) {
     case 'failing': return subject.job && !subject.execution ? ofJob(subject) : inStage('failed');

@@ -2,7 +2,6 @@ package browsertest
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -27,13 +26,6 @@ func failCodes(s *troubles.Service) {
 		}
 		s.Pass(time.Duration(n) * 15 * time.Minute)
 	}
-}
-
-// showFinding lets the first page show one finding about the job "code", with a selection in JavaScript.
-func (b *browser) showFinding(code, selection string) {
-	b.t.Helper()
-	b.interfere("/findings", fmt.Sprintf(`Response.json({ items: [{ code: '%s', severity: 'warning', subject: { job: 'code', execution: 'code:1' }, text: 'Codes fail.', selection: %s }] })`, code, selection))
-	b.visit("")
 }
 
 func TestRedriveLeavesOutExpiredWork(t *testing.T) {
@@ -97,9 +89,9 @@ func TestWorkThatExpiresDuringTheQuestionStays(t *testing.T) {
 func TestLinksOfFindingsKeepTheExpiry(t *testing.T) {
 	b := newBrowser(t)
 	st := newStage(t)
-	st.start(t)(failCodes)
+	play := st.start(t)
+	play(failCodes)
 	b.open(st.base, "")
-	b.showFinding("failing", `{ job: 'code', stage: 'failed', expired: false }`)
 	b.has("#attention li > a", "Repair or dismiss")
 	b.click("#attention li > a")
 	b.has("#found", "2 failed executions")
@@ -108,15 +100,16 @@ func TestLinksOfFindingsKeepTheExpiry(t *testing.T) {
 	b.set("#expired", "")
 	b.has("#found", "5 failed executions")
 
-	b.showFinding("failing", `{ job: 'code', stage: 'failed', expired: true }`)
+	play(func(s *troubles.Service) { s.Pass(time.Hour) })
+	b.visit("jobs/code")
 	b.wait("document.querySelector('#attention li > a').innerText === 'Dismiss'")
 	b.click("#attention li > a")
 	b.has(".listhead", "that have expired")
 	b.lacks("button.primary, #causes button", "Run")
 	b.click("#dismiss-all.primary")
-	b.has("dialog", "Dismiss 3 failed executions?")
+	b.has("dialog", "Dismiss 5 failed executions?")
 	b.confirm()
-	b.has("#bulk", "3 of 3")
+	b.has("#bulk", "5 of 5")
 	b.quiet()
 }
 
@@ -125,19 +118,18 @@ func TestDismissItemsThatExpiredUnstarted(t *testing.T) {
 	st := newStage(t)
 	st.start(t)(func(s *troubles.Service) {
 		s.MustPut(chronos.Job{ID: "code", Handler: "absent", Parallel: 1, Expires: time.Minute})
-		for range 4 {
+		for range 20 {
 			s.MustTrigger("code", chronos.TriggerRequest{})
 		}
 		s.Pass(2 * time.Minute)
 	})
 	b.open(st.base, "")
-	b.showFinding("dropped", `{ job: 'code', origin: 'trigger', status: ['missed'], expired: true }`)
-	b.lacks("#attention li > a", "Repair")
-	b.click("#attention li > a")
+	b.has("#attention [data-code=dropped] > a", "Dismiss")
+	b.click("#attention [data-code=dropped] > a")
 	b.click("#dismiss-all.primary")
-	b.has("dialog", "Dismiss 4 ")
+	b.has("dialog", "Dismiss 20 ")
 	b.confirm()
-	b.has("#bulk", "4 of 4")
+	b.has("#bulk", "20 of 20")
 	b.quiet()
 }
 
@@ -199,5 +191,19 @@ func TestSkippedDueTimesExpire(t *testing.T) {
 	b.has("#dialog-confirm", "Run 2 due times now")
 	b.confirm()
 	b.has("#bulk", "2 of 2 due times")
+	b.quiet()
+}
+
+func TestLinkToAnExpiredRunAdvisesNoRepair(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	st.start(t)(func(s *troubles.Service) {
+		s.MustHandle(func(context.Context, chronos.Execution) error { return troubles.ErrRefused })
+		s.MustPut(chronos.Job{ID: "poll", Handler: "h", Schedule: chronos.Cron("0 1 * * *"), Expires: time.Minute})
+		s.Pass(2 * time.Hour)
+	})
+	b.open(st.base, "")
+	b.has("#attention [data-code=failing]", "The last run")
+	b.lacks("#attention li > a", "Repair")
 	b.quiet()
 }
