@@ -2,7 +2,7 @@
 
 import { chip, count, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
-import { about, chipOf, toneOfCodes, withFindings } from './findings.js';
+import { about, chipOf, findingsOfPage, toneOfCodes } from './findings.js';
 import { waitText } from './status.js';
 import { statusTiles, toneOfWarning } from './tiles.js';
 import { restoreNotice, restoreText } from './restored.js';
@@ -10,6 +10,7 @@ import { restoreNotice, restoreText } from './restored.js';
 export function clusterPage() {
   const error = h('div'); const warnings = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
 
+  const withFindings = findingsOfPage();
   const update = () => withFindings(get('/cluster'), draw);
 
   function draw(st, findings) {

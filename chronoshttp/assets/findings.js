@@ -7,12 +7,25 @@ import { repairOf } from './repairs.js';
 // readFindings reads all findings, or those of a job as if there were no other jobs.
 export const readFindings = async (job) => (await get(`/findings${query({ job })}`)).items;
 
-// withFindings lets a page draw what it has read, with the findings. If those fail, it draws the page without them, and then throws.
-export async function withFindings(read, draw) {
-  const found = readFindings();
-  const [value, findings] = await Promise.all([read, found.catch(() => [])]);
-  draw(value, findings);
-  await found;
+const slow = 250; // milliseconds from which a read of the findings is a burden on the server
+const slowLasts = 25_000; // less than the time after which a page refreshes by itself
+
+// findingsOfPage returns a function by which a page draws what it has read, with the findings. If those fail, it draws the
+// page without them, and then throws. It reuses findings that were slow, so that a refresh or a search stays cheap.
+export function findingsOfPage() {
+  let found; let reuseUntil = 0;
+  async function readTimed() {
+    const began = Date.now(); const findings = await readFindings();
+    if (Date.now() - began > slow) reuseUntil = began + slowLasts;
+    return findings;
+  }
+  return async (read, draw) => {
+    if (Date.now() >= reuseUntil) found = readTimed();
+    const mine = found;
+    const [value, findings] = await Promise.all([read, mine.catch(() => [])]);
+    draw(value, findings);
+    await mine;
+  };
 }
 
 // about returns the findings whose subject has a job or a kind, most urgent first.

@@ -5,7 +5,7 @@ import { pageParams, setPageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
-import { about, findingMark, isAlarm, withFindings } from './findings.js';
+import { about, findingMark, findingsOfPage, isAlarm } from './findings.js';
 import { urgentOfJob } from './job_alarms.js';
 import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
@@ -71,7 +71,7 @@ export function jobsPage() {
   const tabs = views.map((v) => h('button', { type: 'button', 'data-view': v[0] || 'all', on: { click: choose(v) } }, v[1], ' ', h('span', { class: 'count' })));
   const mark = () => tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i] === view));
   mark();
-  const selection = selectionBar(again);
+  const selection = selectionBar(again); const withFindings = findingsOfPage();
 
   async function update() {
     const mine = ++turn;

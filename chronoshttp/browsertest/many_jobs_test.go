@@ -131,3 +131,19 @@ func TestPlotsListFewJobsAtFirst(t *testing.T) {
 	b.wait("document.querySelectorAll('main tbody tr').length === 12")
 	b.quiet()
 }
+
+func TestListOfJobsReusesSlowFindings(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	s.put(chronos.Job{ID: "mail", Handler: "h"}, chronos.Job{ID: "push", Handler: "h"})
+	b.open(s.base, "changes")
+	b.interfere("/findings", `new Promise((done) => setTimeout(done, 300, Response.json({ items: [{ code: 'hung', severity: 'critical', subject: { job: 'mail' } }] })))`)
+	b.visit("jobs")
+	b.set("#search", "mail")
+	b.lacks("#list", "push")
+	b.has("#list", "alarm: hung")
+	if n := eval[int](b, "window.met"); n != 1 {
+		t.Errorf("the page has asked %d times", n)
+	}
+	b.quiet()
+}
