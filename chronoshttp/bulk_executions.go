@@ -31,6 +31,13 @@ func redriveExecutions(c *call) error {
 	if err != nil {
 		return err
 	}
+	neverRan, err := c.isTrue(paramNeverRan.name)
+	if err != nil {
+		return err
+	}
+	if failedSteps && neverRan {
+		return invalid(paramFailedSteps.name, "has no meaning with never_ran, because what never ran has no steps")
+	}
 	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FailedSteps = failedSteps })
 	return c.changeExecutions(c.sched().RedriveAll)
 }

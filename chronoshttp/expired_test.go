@@ -111,6 +111,7 @@ func TestRefusedOptionsOfRepairs(t *testing.T) {
 			{"redrive?job=code&expired=maybe", "expired"},
 			{"redrive?job=code&kept_steps=false", "kept_steps"},
 			{"redrive?job=code&failed_steps=maybe", "failed_steps"},
+			{"redrive?job=code&never_ran=true&failed_steps=true", "failed_steps"},
 			{"redrive?failed_steps=true", "query"}, // an option selects nothing
 			{"redrive?expired=false", "query"},
 			{"dismiss?job=code&failed_steps=true", "failed_steps"},
