@@ -203,11 +203,11 @@ function filterForm(f, choose) {
     f.kind ? exact('kind', 'Kind') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
     field('status', 'Status', h('select', { on: { change: send } })), only('never_ran', 'Due times', 'never ran'), only('owed', 'Work', 'still owed'),
-    only('expired', 'Expiry', 'expired', 'not expired'), f.kept_steps ? only('kept_steps', 'Failed steps', 'kept by a redrive') : null);
+    only('expired', 'Expiry', 'expired', 'not expired'), only('kept_steps', 'Failed steps', 'kept by a redrive'));
   function mark() {
     const statuses = statusesOf(f.stage);
-    for (const name of ['never_ran', 'owed', 'expired', 'kept_steps']) if (fields[name]) fields[name].value = f[name];
-    if (fields.kept_steps) fields.kept_steps.parentElement.hidden = f.stage !== 'failed';
+    for (const name of ['never_ran', 'owed', 'expired', 'kept_steps']) fields[name].value = f[name];
+    fields.kept_steps.parentElement.hidden = f.stage !== 'failed';
     fields.never_ran.parentElement.hidden = f.stage !== 'other';
     fields.text.parentElement.hidden = Boolean(f.never_ran) && !f.text;
     for (const el of [fields.owed, fields.expired]) el.parentElement.hidden = !statuses.length;

@@ -8,7 +8,7 @@ import { about, isAlarm } from './findings.js';
 function shares(job, { code, selection }, cluster) {
   const { definition: d, state: st } = job;
   switch (code) {
-    case 'failing': return !isAlarmOff(job) && Boolean(selection?.kind) && selection.kind === st.kind && Date.parse(st.unrepaired_at) >= Date.parse(selection.ended_from);
+    case 'failing': return !isAlarmOff(job) && st.failures > 0 && Boolean(selection?.kind) && selection.kind === st.kind && Date.parse(st.unrepaired_at) >= Date.parse(selection.ended_from);
     case 'overdue': return st.overdue;
     case 'paused-by-failure': return st.paused && st.paused_by === 'chronos';
     case 'nobody': return st.unfinished > 0 && cluster.waiting.some((w) => w.nobody && !w.node && w.handler === d.handler && Object.entries(w.labels ?? {}).every(([key, value]) => d.placement?.labels?.[key] === value));

@@ -133,17 +133,20 @@ func TestDismissItemsThatExpiredUnstarted(t *testing.T) {
 	b.quiet()
 }
 
-func TestGroupOwesNoExpiredWork(t *testing.T) {
+func TestGroupRunsNoExpiredWork(t *testing.T) {
 	b := newBrowser(t)
 	st := newStage(t)
 	st.start(t)(failCodes)
 	b.open(st.base, "executions?job=code&group=ann")
-	b.has("#group-owed", "Owed: 2 failed executions")
+	b.has("#group-owed", "Owed: 5 failed executions")
 	b.button("Run what is owed by ann")
+	b.has("dialog", "Owed, and not expired: 2 failed executions")
 	b.has("dialog", "3 more have expired")
 	b.confirm()
 	b.has("#toasts", "Started 2 executions")
-	b.lacks("#group-state", "Run what is owed")
+	b.has("#group-owed", "Owed: 3 failed executions")
+	b.button("Run what is owed by ann")
+	b.has("#toasts", "All of it has expired")
 	b.quiet()
 }
 

@@ -70,7 +70,12 @@ func bounceInSixJobs(s *troubles.Service) {
 
 // breakJobs adds jobs of one kind, of which the first n lose all their work.
 func breakJobs(s *troubles.Service, n int, ids ...string) {
-	s.Must(s.Handle("broken", func(context.Context, chronos.Execution) error { return troubles.ErrRefused }))
+	s.Must(s.Handle("broken", func(_ context.Context, x chronos.Execution) error {
+		if x.Note == "passes" {
+			return nil
+		}
+		return troubles.ErrRefused
+	}))
 	for i, id := range ids {
 		s.MustPut(chronos.Job{ID: id, Handler: "broken", Parallel: 4})
 		for j := 0; i < n && j < 12; j++ {
@@ -131,6 +136,10 @@ func TestJobsThatShareAnAlarmAreRed(t *testing.T) {
 		breakJobs(s, 7, ids...)
 		s.MustPut(chronos.Job{ID: "muted", Handler: "broken", Labels: map[string]string{chronos.AlarmLabel: "off"}})
 		s.MustTrigger("muted", chronos.TriggerRequest{})
+		s.MustPut(chronos.Job{ID: "healed", Handler: "broken", Parallel: 1})
+		s.MustTrigger("healed", chronos.TriggerRequest{})
+		s.Pass(time.Minute)
+		s.MustTrigger("healed", chronos.TriggerRequest{Note: "passes"})
 		s.Pass(time.Minute)
 	})
 	b.open(st.base, "")

@@ -33,12 +33,16 @@ func (f finding) isAboutKindOf(j job) bool {
 	return f.Subject.Job == "" && f.Subject.Kind != "" && f.Subject.Kind == j.State.Kind
 }
 
-func (j job) hasAlarmOff() bool { return j.Definition.Labels[chronos.AlarmLabel] == "off" }
+func (j job) hasAlarmOff() bool { return j.Definition.Labels[chronos.AlarmLabel] == findings.AlarmOff }
 
 // aboutAlarmLabel adds a finding if the job's owner has turned its alarm off.
 func (e *explanation) aboutAlarmLabel() {
-	if e.job.hasAlarmOff() {
-		e.addFinding("alarm-off", noAdvice, "It has the label %s=off, so it raises no alarm if it stops, loses much of its work or falls behind. "+
-			"SucceedWithin, and the troubles that are always critical, still raise one.", chronos.AlarmLabel)
+	if !e.job.hasAlarmOff() {
+		return
 	}
+	outage := "SucceedWithin, and the troubles that are always critical, still raise one."
+	if e.job.Definition.SucceedWithin == "" {
+		outage = "It has no SucceedWithin, so not even a total outage raises one."
+	}
+	e.addFinding("alarm-off", noAdvice, "It has the label %s=off, so it raises no alarm if it stops, loses much of its work or falls behind. %s", chronos.AlarmLabel, outage)
 }

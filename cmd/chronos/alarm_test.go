@@ -88,5 +88,10 @@ func TestWhyShowsThatTheAlarmIsOff(t *testing.T) {
 			w.says(exitDone, "why push", want)
 			w.says(exitDone, "why push --group ann", want)
 		}
+		w.width = 0
+		for within, want := range map[time.Duration]string{0: "not even a total outage", time.Hour: "still raise one"} {
+			s.MustPut(chronos.Job{ID: "push", SucceedWithin: within, Labels: map[string]string{chronos.AlarmLabel: "off"}})
+			w.says(exitDone, "why push", want)
+		}
 	})
 }

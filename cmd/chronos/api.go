@@ -332,13 +332,14 @@ type job struct {
 	InWords    string  `json:"schedule_in_words"`
 	Skipped    skipped `json:"skipped"` // in the answer to a resume
 	Definition struct {
-		Schedule    string            `json:"schedule"`
-		Handler     string            `json:"handler"`
-		Parallel    int               `json:"parallel"`
-		RunAtStart  bool              `json:"run_at_start"`
-		Labels      map[string]string `json:"labels"`
-		Expires     string            `json:"expires"`
-		Concurrency struct {
+		Schedule      string            `json:"schedule"`
+		Handler       string            `json:"handler"`
+		Parallel      int               `json:"parallel"`
+		RunAtStart    bool              `json:"run_at_start"`
+		Labels        map[string]string `json:"labels"`
+		Expires       string            `json:"expires"`
+		SucceedWithin string            `json:"succeed_within"`
+		Concurrency   struct {
 			Key string `json:"key"`
 		} `json:"concurrency"`
 		Placement struct {

@@ -43,13 +43,16 @@ func (b *bulk) check(args []string, alsoForOne ...string) error {
 		return usageError("--note is kept for a change of many runs, and needs --all")
 	case !b.all && len(args) == 0:
 		return usageError(fmt.Sprintf("%s needs the ID of a job or an execution; see %s --help", name, b.cmd.CommandPath()))
-	case b.all && len(args) == 0 && len(filters) == 0:
+	case b.all && len(args) == 0 && !slices.ContainsFunc(filters, selectsFew):
 		return usageError(fmt.Sprintf("%s --all needs a job, or a flag that selects runs, such as --group", name))
 	case b.all && len(args) == 1 && isExecution(args[0]):
 		return usageError(fmt.Sprintf("%q is one execution; --all takes a job", args[0]))
 	}
 	return refuseEmptyFilters(b.cmd, args, filters...)
 }
+
+// selectsFew reports whether a filter can stand in for a job. Nearly all runs are unexpired, and the job may be an unset variable.
+func selectsFew(flag string) bool { return flag != "unexpired" }
 
 // connect returns the API. Only a dry run can use a directory.
 func (b *bulk) connect(ctx context.Context, c *command) (*api, error) {

@@ -32,7 +32,8 @@ with --all --never-ran. --all leaves out those that were skipped on purpose, and
 all runs of a schedule that was removed.
 
 A redrive also runs work that is past its job's Expires, and says how much.
---unexpired leaves that work out; for one run that has expired, it fails.
+--unexpired leaves that work out; for one run that has expired, it fails. It
+checks only now: a redriven run that has to wait can still start late.
 
 With --failed-steps, all failed steps run again. That is a risk: a step whose
 fallback has done the work runs too. --kept-steps selects the runs that a

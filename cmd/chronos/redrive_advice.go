@@ -105,11 +105,11 @@ func (a *api) adviceOnRecentFailures(ctx context.Context, j job) (string, error)
 	}
 	selection := j.ID + " --all --since 24h"
 	var parts []string
+	if n.keptSteps > 0 { // first, because the plain redrive would take these runs, too
+		parts = append(parts, afterKeptSteps+"chronos redrive "+selection+e.flag()+" --kept-steps --failed-steps --dry-run")
+	}
 	if n.unexpired > n.keptSteps || n.keptSteps+n.expired == 0 {
 		parts = append(parts, afterFix+"chronos redrive "+selection+e.flag()+" --dry-run")
-	}
-	if n.keptSteps > 0 {
-		parts = append(parts, afterKeptSteps+"chronos redrive "+selection+e.flag()+" --kept-steps --failed-steps --dry-run")
 	}
 	if n.expired > 0 {
 		parts = append(parts, "give up what has expired: chronos dismiss "+selection+" --expired --dry-run")

@@ -171,6 +171,9 @@ func TestAdviceOfAnOlderServerHasNoRedriveForAJobThatExpires(t *testing.T) {
 		id := l.request(2, "new")
 		for _, question := range []string{"why codes", "why " + id} {
 			l.withoutFindings().says(exitDone, question, "cannot tell what has expired", "!chronos redrive")
+			if out, _ := l.call(strings.Fields(question)...); strings.Contains(out, "chronos redrive") {
+				l.t.Errorf("with the server's findings, %s says:\n%s", question, out)
+			}
 		}
 		l.says(exitDone, "pause codes")
 		l.s.Pass(40 * time.Minute)
@@ -194,4 +197,27 @@ func TestOwnAdviceNamesFailedStepsOnlyAfterARedrive(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestUnexpiredDoesNotStandInForAJob(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		l.failOldAndNew()
+		l.says(exitUsage, "redrive --all --unexpired", "needs a job")
+	})
+}
+
+func TestOwnAdviceRepeatsFailedStepsBeforeThePlainRedrive(t *testing.T) {
+	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
+		own := p.withoutFindings()
+		own.says(exitDone, "redrive job --all")
+		time.Sleep(time.Minute)
+		p.calls.Store(0) // so that the next item fails, too
+		own.says(exitDone, "trigger job --group june")
+		time.Sleep(time.Minute)
+		out, _ := own.call("why", "job", "--json")
+		kept := strings.Index(out, "--since 24h --kept-steps --failed-steps")
+		if plain := strings.Index(out, "--since 24h --dry-run"); kept < 0 || plain < kept {
+			own.t.Errorf("the advice is:\n%s", out)
+		}
+	})
 }

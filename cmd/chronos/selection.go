@@ -66,7 +66,7 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 		flags.StringVar(&s.origin, "origin", "", "only runs of this `ORIGIN`: schedule, trigger, backfill or follow")
 		flags.BoolVar(&s.neverRan, "never-ran", false, "only due times, and runs after other jobs, that were skipped, missed or dropped")
 		flags.BoolVar(&s.owed, "owed", false, "only what a finding counts: no later run has made up for it")
-		flags.BoolVar(&s.expired, "expired", false, "only unsuccessful runs that are past their job's Expires, and are neither owed nor of a backfill")
+		flags.BoolVar(&s.expired, "expired", false, "only unsuccessful runs that are past their job's Expires, except backfills and due times that must each run")
 		flags.BoolVar(&s.unexpired, "unexpired", false, "leave out the runs that --expired selects")
 		flags.BoolVar(&s.keptSteps, "kept-steps", false, "only runs that have failed again after a redrive that has not repeated their failed steps")
 	}

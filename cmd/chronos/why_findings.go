@@ -62,8 +62,26 @@ func (e *explanation) addVerdict(ctx context.Context, a *api, applies func(findi
 	if applies != nil {
 		verdict = slices.DeleteFunc(verdict, func(f finding) bool { return !applies(f) })
 	}
+	if err == nil {
+		err = a.withholdLateRedrives(ctx, e.job.ID, verdict)
+	}
 	e.blocked = e.blocked || len(verdict) > 0
 	e.findings = append(verdict, e.findings...)
+	return err
+}
+
+// withholdLateRedrives replaces the redrives that a server advises for a job with Expires, if it cannot tell what has expired.
+func (a *api) withholdLateRedrives(ctx context.Context, jobID string, verdict []finding) error {
+	advisesRedrive := func(f finding) bool { return strings.Contains(f.Do, "chronos redrive") }
+	if !slices.ContainsFunc(verdict, advisesRedrive) {
+		return nil
+	}
+	expiry, err := a.readExpiry(ctx, jobID)
+	for i, f := range verdict {
+		if expiry == unknownExpiry && advisesRedrive(f) {
+			verdict[i].Do = unknownExpiryAdvice(jobID)
+		}
+	}
 	return err
 }
 

@@ -31,6 +31,10 @@ func (l *look) checkExpired(j *job) {
 	f.Text = sentence("%s of job %s expired before a first attempt", atLeast(l.isCut, plural(n, "item")), j.id)
 	f.Text = withRemark(f.Text, muchIsAffected)
 	all := f.repairMany(bridge.Selection{Job: j.id, Origin: "trigger", Status: []string{"missed"}}, risks{hasExpired: true, mayExpire: true})
-	f.Repair = "make the attempts faster, or raise Job.Parallel, Options.Concurrency or Job.Expires; " + all.settle()
+	cure := "make the attempts faster, or raise Job.Parallel, Options.Concurrency or Job.Expires"
+	if j.state.Paused || l.groupPause(j, j.expired.group) != nil {
+		cure = "items also expire during a pause, so end that when you can"
+	}
+	f.Repair = all.withFirstStep(cure, all.settle())
 	l.add(f)
 }

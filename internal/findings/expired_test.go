@@ -69,6 +69,18 @@ func TestExpiredItems(t *testing.T) {
 		j.items(5, 0).fail(0)
 		s.want(minute, "failing job (alarm), dropped job (alarm)")
 	})
+	rule(t, "the repair names a pause", func(s *state) {
+		j := expiring(s)
+		j.items(10, 0).in("ann").expire()
+		s.want(minute, "dropped job (alarm)").advises("Job.Parallel").omits("pause")
+		s.change(func() { j.pauseGroup("ann", 0, "") })
+		s.want(minute, "dropped job (alarm)").advises("during a pause").omits("Job.Parallel")
+		s.change(func() {
+			clear(j.pauses)
+			j.pauseForAMonth(0)
+		})
+		s.want(minute, "dropped job (alarm)").advises("during a pause")
+	})
 	rule(t, "they prove no stop", func(s *state) {
 		j := busy(expiring(s))
 		j.items(9, 0).expire()

@@ -71,7 +71,7 @@ func (l *look) hadFailedLast(j *job, group string) (hadFailed bool) {
 		case x.Status == store.Status_STATUS_SUCCEEDED || x.Generation != j.state.Generation:
 			return false
 		case x.History[0].Started < groups.lastSuccess && (x.hasFailed() || x.isFailing()):
-			hadFailed = true
+			hadFailed = x.EndedAt == 0 || x.EndedAt > j.state.Pruned.GetAny() // or retention may have removed a later success
 			return false
 		}
 		return canRead()

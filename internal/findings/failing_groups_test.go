@@ -27,6 +27,11 @@ func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
 			j.item(-2 * hour).in("ann").fail(0)
 			j.item(-hour).in("ann").succeed(0)
 		}, "failing job ann", alarm},
+		"retention may have removed such a success": {func(s *state) {
+			j := evening(s)
+			j.item(-2 * hour).in("ann").fail(0)[0].isKept = true
+			j.state.Pruned = &store.Pruned{Any: nanos(-hour)}
+		}, "failing job ann", alarm},
 		"it had failed in another job": {func(s *state) {
 			evening(s)
 			s.job("other", &def{Handler: "other"}).item(-hour).in("ann").fail(0).dismiss()

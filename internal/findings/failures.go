@@ -199,11 +199,15 @@ func (l *look) unrepaired(j *job) *Finding {
 	if j.heavyHarms&failed != 0 {
 		f.Text = withRemark(f.Text, muchIsAffected)
 	}
-	f.Repair = r.withFirstStep(fixCause, r.redriveOrDismiss())
+	step := fixCause
 	if t.hasOtherErrors {
 		f.pattern = ""
-		f.Repair = r.withFirstStep(fixCauses, r.redriveOrDismiss())
+		step = fixCauses
 	}
+	if j.state.Paused && r.mayExpire && !r.haveAllExpired() { // what is redriven does not expire while it waits
+		step += ", and end the pause"
+	}
+	f.Repair = r.withFirstStep(step, r.redriveOrDismiss())
 	return f
 }
 

@@ -193,10 +193,15 @@ func (l *look) resultsOfKind(k *kind, jobs, mutedJobs []*job) *timeline {
 	}
 	unread.all &^= muted.all & retried
 	takesFailures := func(period int64) bool { return muted.failedUntil < period && period <= unread.failedUntil }
-	var first int64 // of the activity; no earlier successes are known
+	// Nothing tells whose the failures of earlier periods were, and their successes alone would mislead.
+	knownFrom := t.periodOf(min(unread.failedUntil, muted.failedUntil))
+	var first int64                                            // of the activity; no earlier successes are known
 	read := func(res store.Resolution, from, to int64) {
 		l.noteRead(l.r.EachActivity(k.Number, res, res.Period(from), res.Period(to), func(a *store.Activity) {
 			at := a.Period * int64(res)
+			if at < knownFrom {
+				return
+			}
 			first = cmp.Or(first, at)
 			if n := endedAs(a, store.Status_STATUS_SUCCEEDED); n > 0 {
 				t.at(at).succeeded += int(n)

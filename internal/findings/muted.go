@@ -25,7 +25,7 @@ func howToMute(alike []*Finding) string {
 	case f.Subject.Job == "" || countJobs(alike) > 1:
 		whom = "these jobs"
 	}
-	return "; if this is normal, give " + whom + " the label " + alarmLabel + "=" + AlarmOff
+	return "; if this is normal, give " + whom + " the label " + alarmLabel + "=" + AlarmOff + ", and a SucceedWithin for real outages"
 }
 
 func isMuted(def *store.Definition) bool {

@@ -38,7 +38,7 @@ func TestMutedJobStaysOnTheList(t *testing.T) {
 	} {
 		rule(t, name, func(s *state) {
 			j := c.build(s)
-			s.want(3*hour, c.found+" (alarm)").advises("; if this is normal, give the job the label chronos.alarm=off")
+			s.want(3*hour, c.found+" (alarm)").advises("; if this is normal, give the job the label chronos.alarm=off, and a SucceedWithin")
 			s.change(func() { label(j, "OFF") })
 			s.want(3*hour, c.found+" (alarm)")
 			s.change(func() { mute(j) })
@@ -118,6 +118,15 @@ func TestMutedJobDoesNotCountTowardItsKind(t *testing.T) {
 		withLostRecords(s, "other", 9)
 		mute(s.queue()).item(-minute).fail(0)
 		s.want(5*minute, "failing other (alarm), failing job")
+	})
+	rule(t, "where the failures of both are gone, the successes do not count either", func(s *state) {
+		other := withLostRecords(s, "other", 100)
+		other.items(8, 0).fail(0)
+		s.job("third", &def{}).item(0).fail(0)
+		other.item(-2 * minute).succeed(0)[0].likewise = 100
+		mute(withLostRecords(s, "job", 1))
+		s.now = 5 * minute
+		s.wantFor(only("other"), "failing other (alarm)")
 	})
 	for name, c := range map[string]struct{ jobs, items int }{"the retries of many jobs": {10, 1}, "many retries of one": {1, 100}} {
 		rule(t, name, func(s *state) {

@@ -82,7 +82,7 @@ func (r repair) redrive() string {
 	if r.mayExpire {
 		plain += " --unexpired"
 	}
-	const risk = "a redrive has kept the errors of failed steps; this repeats those steps, even if a fallback has done their work: "
+	const risk = "a redrive has kept the errors of failed steps; to repeat those steps, even if a fallback has done their work: "
 	switch {
 	case !r.hasKeptSteps:
 		return plain

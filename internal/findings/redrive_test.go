@@ -33,6 +33,13 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 		s.want(3*hour, "failing job").selects("expired=true").omits("redrive").
 			advises("fix the cause; the work is past Job.Expires, so accept its loss: chronos dismiss job --all --owed --expired")
 	})
+	rule(t, "a paused job", func(s *state) {
+		j := expiring(s)
+		j.item(0).fail(0)
+		j.pauseForAMonth(0)
+		s.want(hour, "failing job").advises("fix the cause, and end the pause, then: chronos redrive")
+		s.want(hour+1, "failing job").omits("pause")
+	})
 	rule(t, "a job without Expires", func(s *state) {
 		s.queue().items(2, 0).fail(0)
 		s.want(3*hour, "failing job").selects("all").omits("xpire")

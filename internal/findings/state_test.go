@@ -297,6 +297,7 @@ type executionState struct {
 	key         string
 	next        int64 // when its next attempt starts
 	checkpoint  *store.Checkpoint
+	isKept      bool   // retention has removed only others
 	isUncounted bool   // it has ended before its job got its kind
 	likewise    uint64 // further executions with the same end, which only the activity of the kind has
 }

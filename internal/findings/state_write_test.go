@@ -178,7 +178,7 @@ func (s *state) writeJob(tx *store.Tx, j *jobState) {
 		if x.checkpoint != nil {
 			s.must(tx.PutCheckpoint(j.id, x.key, x.checkpoint))
 		}
-		if x.EndedAt == 0 || x.EndedAt > j.state.Pruned.GetAny() { // retention has removed the others
+		if x.EndedAt == 0 || x.isKept || x.EndedAt > j.state.Pruned.GetAny() { // retention has removed the others
 			s.must(tx.PutExecution(j.id, x.key, x.Execution))
 		}
 	}
