@@ -195,7 +195,7 @@ func (l *look) resultsOfKind(k *kind, jobs, mutedJobs []*job) *timeline {
 	takesFailures := func(period int64) bool { return muted.failedUntil < period && period <= unread.failedUntil }
 	// Nothing tells whose the failures of earlier periods were, and their successes alone would mislead.
 	knownFrom := t.periodOf(min(unread.failedUntil, muted.failedUntil))
-	var first int64                                            // of the activity; no earlier successes are known
+	var first int64 // of the activity; no earlier successes are known
 	read := func(res store.Resolution, from, to int64) {
 		l.noteRead(l.r.EachActivity(k.Number, res, res.Period(from), res.Period(to), func(a *store.Activity) {
 			at := a.Period * int64(res)
