@@ -12,14 +12,15 @@ import (
 
 // killOnce runs a child on the directory and kills it at a random moment,
 // sometimes while it still opens. What it found is checked if it came so far.
-func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand) {
+// It reports whether that was during the start, which only mayBeEarly allows.
+func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand, mayBeEarly bool) (wasEarly bool) {
 	t.Helper()
 	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
 	p := start(t, cfg)
-	if rng.IntN(6) == 0 {
+	if rng.IntN(6) == 0 && mayBeEarly {
 		time.Sleep(time.Duration(rng.IntN(150)) * time.Millisecond)
 		p.kill()
-		return
+		return true
 	}
 	if err := p.ready(30 * time.Second); err != nil {
 		t.Fatal(err)
@@ -41,7 +42,12 @@ func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand) {
 	if rng.IntN(6) == 0 { // long enough for misfires
 		time.Sleep(time.Duration(1000+rng.IntN(1500)) * time.Millisecond)
 	}
+	return false
 }
+
+// earlyKillsMax is how many starts in a row TestKill interrupts. After two short lives, one more would be a crash loop, for
+// which Chronos rebuilds even a sound state.
+const earlyKillsMax = 2
 
 // TestKill: no acknowledged write is lost, the ledger is complete, nothing
 // runs twice that must not, and nothing is stuck, whenever the process dies.
@@ -49,8 +55,13 @@ func TestKill(t *testing.T) {
 	t.Parallel()
 	rng := random(t)
 	cfg := configIn(scratch(t), rng)
+	earlyKills := 0
 	for range *cycles {
-		killOnce(t, cfg, rng)
+		if killOnce(t, cfg, rng, earlyKills < earlyKillsMax) {
+			earlyKills++
+		} else {
+			earlyKills = 0
+		}
 	}
 	finish(t, cfg)
 	checkNotRebuilt(t, cfg)
