@@ -40,6 +40,10 @@ func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
 			evening(s).item(-hour).in("ann").fail(0)
 			s.job("other", &def{Handler: "other"}).items(recordsWeighed, -minute).in("ann").succeed(0)
 		}, "failing job ann", noAlarm},
+		"it has had more there than a look passes": {func(s *state) {
+			evening(s).item(-hour).in("ann").fail(0)
+			s.job("other", &def{Handler: "other"}).items(recordsWeighed*recordCost, -minute).in("ann").succeed(0)
+		}, "failing job ann", alarm},
 		"more items have been canceled since than a look reads": {func(s *state) {
 			j := evening(s)
 			j.item(-hour).in("ann").fail(0)

@@ -152,6 +152,13 @@ func TestMutedJobDoesNotCountTowardItsKind(t *testing.T) {
 			s.wantFor(only("m0"), "attempts-failing m0")
 		})
 	}
+	rule(t, "its expired items, if they are more than a look reads", func(s *state) {
+		other := s.job("other", &def{Expires: int64(hour)})
+		other.items(resultsWeighed, 0).expire()
+		other.items(6*resultsWeighed, 0).succeed(0)
+		mute(expiring(s)).items(listBudget/recordCost, -minute).expire()[0].likewise = 100_000
+		s.want(minute, "dropped job")
+	})
 	rule(t, "its backlog, beside a steady one", func(s *state) {
 		j := s.queue()
 		for at := -4 * hour; at < 0; at += 2 * minute {
