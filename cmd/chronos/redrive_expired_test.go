@@ -188,3 +188,17 @@ func TestExpiryOnAnOlderServer(t *testing.T) {
 		l.says(exitDone, "redrive codes --all", "5 runs are redriven", "!expired")
 	})
 }
+
+func TestRedriveTakesOnlyWhatItHasCounted(t *testing.T) {
+	inLogins(t, chronos.Job{}, func(l *logins) {
+		l.request(2, "counted")
+		next := l.transport
+		l.transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+			if r.Method == http.MethodPost {
+				l.request(1, "later")
+			}
+			return next.RoundTrip(r)
+		})
+		l.says(exitDone, "redrive codes --all", "2 runs are redriven")
+	})
+}
