@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,15 +13,14 @@ import (
 
 // killOnce runs a child on the directory and kills it at a random moment,
 // sometimes while it still opens. What it found is checked if it came so far.
-// It reports whether that was during the start, which only mayBeEarly allows.
-func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand, mayBeEarly bool) (wasEarly bool) {
+func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand) {
 	t.Helper()
 	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
 	p := start(t, cfg)
-	if rng.IntN(6) == 0 && mayBeEarly {
+	if rng.IntN(6) == 0 {
 		time.Sleep(time.Duration(rng.IntN(150)) * time.Millisecond)
 		p.kill()
-		return true
+		return
 	}
 	if err := p.ready(30 * time.Second); err != nil {
 		t.Fatal(err)
@@ -42,12 +42,7 @@ func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand, mayBeEarly bool) (w
 	if rng.IntN(6) == 0 { // long enough for misfires
 		time.Sleep(time.Duration(1000+rng.IntN(1500)) * time.Millisecond)
 	}
-	return false
 }
-
-// earlyKillsMax is how many starts in a row TestKill interrupts. After two short lives, one more would be a crash loop, for
-// which Chronos rebuilds even a sound state.
-const earlyKillsMax = 2
 
 // TestKill: no acknowledged write is lost, the ledger is complete, nothing
 // runs twice that must not, and nothing is stuck, whenever the process dies.
@@ -55,16 +50,27 @@ func TestKill(t *testing.T) {
 	t.Parallel()
 	rng := random(t)
 	cfg := configIn(scratch(t), rng)
-	earlyKills := 0
 	for range *cycles {
-		if killOnce(t, cfg, rng, earlyKills < earlyKillsMax) {
-			earlyKills++
-		} else {
-			earlyKills = 0
-		}
+		killOnce(t, cfg, rng)
+		capFailedStarts(t, cfg)
 	}
 	finish(t, cfg)
 	checkNotRebuilt(t, cfg)
+}
+
+// capFailedStarts keeps a row of kills from looking like a crash loop, for which Chronos rebuilds even a sound state. The
+// next start still verifies the state. A count with a reason stays, because that start has found damage.
+func capFailedStarts(t *testing.T, cfg childConfig) {
+	t.Helper()
+	const untilVerify = 2
+	path := filepath.Join(cfg.Dir, "starts")
+	text, _ := os.ReadFile(path) // it is missing after a clean stop
+	if n, err := strconv.Atoi(strings.TrimSpace(string(text))); err != nil || n <= untilVerify {
+		return
+	}
+	if err := os.WriteFile(path, []byte(strconv.Itoa(untilVerify)+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // checkNotRebuilt fails if a start has found the state damaged. The ledger does not show that, because
