@@ -1,6 +1,8 @@
 package findings
 
 import (
+	"cmp"
+
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
@@ -22,7 +24,7 @@ func (l *look) risksOf(x *execution) risks {
 	var err error
 	if r.mayExpire {
 		r.hasExpired, err = l.obligations.HasExpired(l.r, x.job.id, x.Execution, l.now)
-		l.noteRead(err)
+		l.err = cmp.Or(l.err, err) // it costs nothing, because needsRepair has read the job
 	}
 	if x.HasCheckpoint && x.AttemptsBeforeRedrive > 0 && !r.hasExpired {
 		r.hasKeptSteps, err = ledger.HasKeptSteps(l.r, x.job.id, x.key, x.Execution)

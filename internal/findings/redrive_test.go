@@ -40,6 +40,13 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 		s.want(hour, "failing job").advises("fix the cause, and end the pause, then: chronos redrive")
 		s.want(hour+1, "failing job").omits("pause")
 	})
+	rule(t, "a look counts as many failures as without Expires", func(s *state) {
+		j := s.queue()
+		j.items(1_800, 0).fail(0)
+		s.want(minute, "failing job (alarm)").says("1800 executions").omits("At least")
+		s.change(func() { j.record.Definition.Expires = int64(hour) })
+		s.want(minute, "failing job (alarm)").says("1800 executions").omits("At least")
+	})
 	rule(t, "a job without Expires", func(s *state) {
 		s.queue().items(2, 0).fail(0)
 		s.want(3*hour, "failing job").selects("all").omits("xpire")
