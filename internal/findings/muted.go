@@ -16,7 +16,8 @@ const alarmLabel = "chronos.alarm"
 // AlarmOff is the only value of that label with an effect.
 const AlarmOff = "off"
 
-// howToMute returns the end of the repair of an alarm by the three tests. It stands for some findings with one cause.
+// howToMute returns the advice that ends the repair of an alarm by the three tests. alike has the findings for which that
+// alarm stands.
 func howToMute(alike []*Finding) string {
 	whom := "the job"
 	switch f := alike[0]; {

@@ -233,3 +233,14 @@ func TestFloodTellsNothingOfHiddenJobs(t *testing.T) {
 	s.now = 4 * hour
 	s.wantFor(only("holder"), "incomplete (warning), hung holder")
 }
+
+func TestAlarmThatCountsOthersNamesTheLabel(t *testing.T) {
+	s := newState(t)
+	for i := range shownMax + 2 {
+		s.job(fmt.Sprint("job", i), &def{}).items(10, 0).skip()
+	}
+	s.now = minute
+	found, err := s.finder.Find(nil)
+	s.must(err)
+	shown{t, found[len(found)-1]}.says("2 more findings").advises("give these jobs the label")
+}

@@ -143,10 +143,14 @@ func shorten(sorted []*Finding, isCut bool) (shown []Finding) {
 			hasKind[f.Subject.Kind] = true
 		}
 		if len(rest) > 0 {
+			repair := "repair those that are listed, and the next appear"
+			if rest[0].isByTests {
+				repair += howToMute(rest)
+			}
 			shown = append(shown, Finding{
 				Code: first.Code, urgency: first.urgency, Since: rest[0].Since,
 				Text:   sentence("and %s with the code %s", atLeast(isCut, plural(len(rest), "more finding")), first.Code),
-				Repair: "repair those that are listed, and the next appear",
+				Repair: repair,
 			})
 		}
 	}
