@@ -35,8 +35,8 @@ type Finding struct {
 	holdsSince       int64   // since when its execution holds up other work; 0 if it does not
 	hasStuckSchedule bool    // its execution is one of job.stuckSchedules
 	mayBeIntended    bool    // the program may have asked for this wait, so it raises no alarm
-	isByTests        bool    // it, or an effect of it, is an alarm by the three tests
-	isForOtherJob    bool    // only that effect is, and it is about another job
+	isByTests        bool    // raisesAlarm has made it critical, directly or through an effect
+	isForOtherJob    bool    // that effect is about another job, which is the one to mute
 	isMuted          bool    // see isAboutMuted
 
 	risks          risks // of the executions that its repair names

@@ -33,7 +33,8 @@ func isMuted(def *store.Definition) bool {
 	return slices.ContainsFunc(def.GetLabels(), func(l *store.Label) bool { return l.Key == alarmLabel && l.Value == AlarmOff })
 }
 
-// noteMuting tells the kind of a job which part of its counts the job may have. The state keeps those only by kind.
+// noteMuting records in a job's kind whether muted jobs have a part in its retries and its backlog. The state counts those only
+// for the whole kind.
 func (j *job) noteMuting() {
 	k := j.kind
 	switch {

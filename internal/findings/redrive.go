@@ -11,9 +11,9 @@ import (
 // A redrive ignores Job.Expires, and keeps the errors of failed steps. So the advice to redrive depends on the executions.
 // People follow it hours after it was printed, which is why its commands have filters, and no list of what is safe now.
 
-// risks says what a plain redrive would do to some executions. Each has one of the three sorts.
+// risks says what a plain redrive would do to some executions. Each execution sets exactly one of the first three fields.
 type risks struct {
-	hasPlain     bool
+	hasPlain     bool // nothing speaks against it
 	hasExpired   bool // it would run them too late
 	hasKeptSteps bool // it has already failed for them, and would fail again
 	mayExpire    bool // a job of theirs has Expires
