@@ -47,7 +47,7 @@ const (
 )
 
 // leanTable is the size of a table that fits into the first buffer of its builder, which has 2 MiB. One of 1 MiB takes
-// 6 MiB. Smaller tables make the deadlock more likely that pacer.Debugf describes.
+// 6 MiB. Smaller tables make the deadlock more likely that pacer.pace describes.
 const leanTable = 704 << 10
 
 // memtableQuarters returns the size of a new memtable, in quarters of memTableSize.

@@ -4,27 +4,57 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
+
+	"github.com/dgraph-io/badger/v4"
 )
 
 // badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.
 type badgerLog struct {
-	log    *slog.Logger
-	*pacer // has Debugf
+	log         *slog.Logger
+	pacer       *pacer
+	compactions *compactions // nil unless openGated has opened Badger
+	steps       atomic.Uint64
 }
 
+func logOf(db *badger.DB) *badgerLog { return db.Opts().Logger.(*badgerLog) }
+
 func (l *badgerLog) Errorf(f string, a ...any) {
-	l.log.Error("chronos: Badger failed", "error", badgerText(f, a),
-		"advice", "check whether the disk is full or failing")
+	if !l.compactions.hear(f, a) {
+		l.log.Error("chronos: Badger failed", "error", badgerText(f, a),
+			"advice", "check whether the disk is full or failing")
+	}
 }
+
 func (l *badgerLog) Warningf(f string, a ...any) {
-	l.log.Warn("chronos: Badger warns", "reason", badgerText(f, a),
-		"advice", "if this repeats, check whether the disk is full or failing")
+	if !l.compactions.hear(f, a) {
+		l.log.Warn("chronos: Badger warns", "reason", badgerText(f, a),
+			"advice", "if this repeats, check whether the disk is full or failing")
+	}
 }
+
 func (l *badgerLog) Infof(f string, a ...any) {
 	l.log.Debug("chronos: Badger reports", "reason", badgerText(f, a))
+}
+
+// Debugf logs nothing. Badger calls it at each step of a commit or a compaction.
+func (l *badgerLog) Debugf(f string, a ...any) {
+	l.compactions.hear(f, a)
+	if !l.compactions.isFailing() {
+		l.steps.Add(1)
+	}
+	l.pacer.pace()
 }
 
 // badgerText formats a message of Badger, without its final newline.
 func badgerText(format string, args []any) string {
 	return strings.TrimSpace(fmt.Sprintf(format, args...))
+}
+
+// Steps returns a number that changes while Badger gets on with a commit or a compaction. It waits for neither.
+func (s *Store) Steps() (steps uint64) {
+	for _, g := range s.openGenerations() {
+		steps += logOf(g.db).steps.Load()
+	}
+	return steps
 }

@@ -71,8 +71,8 @@
 //     state.
 //   - A start after a clean stop compares every file with CLEAN. Any other start checks every table
 //     block by block, cuts the logs after their last complete entry, and compares the state with the
-//     watermark. Each start of a small state also compares the digest before Open returns. Otherwise it
-//     is compared in the background, as it is once a day and after a read has met damage
+//     watermark. Each start also compares the digest: before Open returns, or in the background if the state is
+//     large and its watermark vouches for it. It is compared again once a day, and after a read has met damage
 //     (OnCorrupt). In a run with 7,500 flipped bits, truncations and removals in every kind of file, each
 //     start had the right data or returned ErrCorrupt, and none panicked.
 //   - State is never silently empty: a directory with state but without CURRENT is ErrCorrupt.
@@ -82,6 +82,7 @@
 //   - On a full disk nothing is written, and Badger's background work pauses until there is free space.
 //     Reads continue. Up to 64 MiB of commits stay in memory, because the Raft log has them. Beyond that a
 //     commit returns ErrDiskFull, changes nothing, and may be called again.
+//   - A compaction that cannot create all its tables, as for lack of file descriptors, changes nothing and is repeated.
 //   - All goroutines of the store have ended when Close returns.
 //
 // # Caveats
@@ -99,8 +100,6 @@
 //     MiB are too small. The guard does not see quotas that the file system does not report.
 //   - Only Linux and Windows can allocate files in advance. Elsewhere, only the free space that the guard
 //     keeps protects the process.
-//   - If Badger's compaction cannot create a table, for example for lack of file descriptors, it drops the
-//     table and reports nothing. The next snapshot, start or daily check finds it.
 //   - A bit that flips in a table while it is open is found when its records are read. If it leads a
 //     lookup past a record, only the digest shows it. Badger's own compaction may still panic on such a
 //     table. If that is compressed, the compaction may drop records instead, which is reported after about a

@@ -152,6 +152,16 @@ func (g *generation) noteFlushed(index uint64) {
 	}
 }
 
+// vouch is called when the generation is known to have all its records. Its watermark then tells that to the next start,
+// unless a compaction could still drop some.
+func (g *generation) vouch() {
+	if g.onDisk() && logOf(g.db).compactions.gate.Works() {
+		g.lockWriting()
+		defer g.unlockWriting()
+		g.watermark.Vouch()
+	}
+}
+
 // enter adds a reader, which keeps this copy of the state open until it calls leave. enter returns
 // false if the copy is retired: it is about to be closed.
 func (g *generation) enter() bool {

@@ -20,7 +20,7 @@ func openUncrowded(b badger.Options) (*badger.DB, error) {
 			return nil, err
 		}
 	}
-	return badger.Open(b)
+	return openGated(b)
 }
 
 // emptyLevelZero moves the tables of level 0 to the next level.
@@ -28,7 +28,7 @@ func emptyLevelZero(b badger.Options) error {
 	b.NumCompactors = 0
 	b.NumLevelZeroTablesStall = math.MaxInt
 	b.CompactL0OnClose = true
-	db, err := badger.Open(b)
+	db, err := openGated(b)
 	if err != nil {
 		return err
 	}

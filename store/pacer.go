@@ -9,33 +9,33 @@ import (
 	"github.com/chronos-go/chronos/internal/base/container"
 )
 
-// pacer slows the workers of one Badger's compactions, so that they hold fewer buffers at once. It is a part of Badger's
-// logger, because the workers call nothing else of ours.
+// pacer slows the workers of one Badger's compactions, so that they hold fewer buffers at once. Badger's logger
+// calls it, because the workers call nothing else of ours.
 type pacer struct {
 	yield   func()
 	collect func()
-	spared  atomic.Int32 // how many further calls of Debugf do nothing, if it is positive
+	spared  atomic.Int32 // how many further calls of pace do nothing, if it is positive
 }
 
 func newPacer() *pacer { return &pacer{yield: runtime.Gosched, collect: container.CollectIfFull} }
 
-func pacerOf(db *badger.DB) *pacer { return db.Opts().Logger.(*badgerLog).pacer }
+func pacerOf(db *badger.DB) *pacer { return logOf(db).pacer }
 
-// Debugf logs nothing, but lets other goroutines run. The workers of a compaction call it after each table that they have
+// pace lets other goroutines run. The workers of a compaction call it after each table that they have
 // filled. Otherwise they outrun the goroutines that write these tables.
 //
 // The yield also makes a deadlock rarer. If workers fill a dozen tables while the goroutine that starts them waits, it
 // finds no place for the next worker, and the compaction never ends (Badger's pull request 1795).
 //
 // The callers also wait for Go's collector if their garbage is about to fill a container.
-func (p *pacer) Debugf(string, ...any) {
+func (p *pacer) pace() {
 	if p.spared.Load() <= 0 || p.spared.Add(-1) < 0 {
 		p.collect()
 		p.yield()
 	}
 }
 
-// callsOfACommit is how often a commit calls Debugf.
+// callsOfACommit is how often a commit calls pace.
 const callsOfACommit = 4
 
 // spareCommit keeps the next commit from yielding, which would take long in a busy program. It spares only as many calls

@@ -14,7 +14,7 @@ func TestPacerYields(t *testing.T) {
 	var hasRun atomic.Bool
 	go hasRun.Store(true)
 	for range 10 { // fewer than the tables that make a deadlock
-		newPacer().Debugf("filled a table")
+		newPacer().pace()
 	}
 	if !hasRun.Load() {
 		t.Error("a goroutine that is ready has not run")
@@ -99,7 +99,7 @@ func TestCommitCollectsBeforeItTakesLocks(t *testing.T) {
 	p.spareCommit()
 	before := collections
 	for range callsOfACommit {
-		p.Debugf("a step of the commit")
+		p.pace()
 	}
 	if before != 1 || collections != before {
 		t.Errorf("%d collections before the commit, and %d within it", before, collections-before)

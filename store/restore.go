@@ -146,6 +146,7 @@ func (s *Store) abandonRestored(g *generation, cause error) error {
 
 // switchTo makes calls use g, a new copy of the state. The caller discards the old one.
 func (s *Store) switchTo(g *generation, applied *Applied) {
+	g.vouch()
 	g.noteFlushed(applied.Index)
 	s.mu.Lock()
 	s.gen = g

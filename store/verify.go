@@ -99,19 +99,23 @@ func (r *Reader) eachWithPrefix(prefix []byte, fn func(key, value []byte) error)
 	}
 }
 
-// verifyStart checks all records of a state on disk at each start, even after a clean stop: a failed compaction of Badger
-// loses records without reporting it, and CLEAN vouches for a bit that has flipped before the stop. If the state is small,
-// Open waits for that, so that the same start can rebuild it.
+// verifyStart checks all records of a state on disk at each start, even after a clean stop, because CLEAN covers a bit that
+// has flipped before the stop. Open waits for that, so that the same start can rebuild the state, unless that is large and
+// its watermark vouches for it.
 func (s *Store) verifyStart() error {
+	if s.opts.InMemory {
+		return nil
+	}
 	const bytesMax = 256 << 20
 	files, _, _ := s.FileBytes()
-	switch {
-	case s.opts.InMemory:
-	case s.opts.Copied, s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen && (s.unclean || files <= bytesMax):
-		return s.Verify(s.ctx)
-	default:
+	g := s.live()
+	isSmall := s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen && (s.unclean || files <= bytesMax)
+	if !isSmall && !s.opts.Copied && g.watermark.Vouched() {
 		s.wg.Go(s.verifyAndReport)
+	} else if err := s.Verify(s.ctx); err != nil {
+		return err
 	}
+	g.vouch()
 	return nil
 }
 

@@ -1,15 +1,34 @@
 package badgerfile
 
 import (
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/pb"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
+
+// manifestHead has Badger's magic number, no number of the program, and version 8 of Badger's format.
+const manifestHead = "Bdgr\x00\x00\x00\x08"
+
+// encodeManifest returns a manifest that consists of one set of changes.
+func encodeManifest(tables []*pb.ManifestChange) ([]byte, error) {
+	list, err := proto.Marshal(&pb.ManifestChangeSet{Changes: tables})
+	manifest := binary.BigEndian.AppendUint32([]byte(manifestHead), uint32(len(list)))
+	manifest = binary.BigEndian.AppendUint32(manifest, crc32.Checksum(list, codec.Castagnoli))
+	return append(manifest, list...), err
+}
 
 func readManifest(dir string) (badger.Manifest, error) {
 	f, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
@@ -30,4 +49,81 @@ func LevelZeroTables(dir string) int {
 		return 0
 	}
 	return len(m.Levels[0].Tables)
+}
+
+// A manifest is written anew when it has longManifest bytes, which take about 10,000 tables that have come and gone, and has
+// grown by manifestGrowth since the last time.
+const (
+	longManifest   = 128 << 10
+	manifestGrowth = 4
+)
+
+// A Manifest is the file that lists the tables of an open Badger. Nothing may append to it during a call.
+type Manifest struct {
+	Dir     string
+	written int64 // its size when it was last written anew
+}
+
+// Read returns what the file lists.
+func (m *Manifest) Read() (badger.Manifest, error) { return readManifest(m.Dir) }
+
+// Shorten writes a long manifest anew, without the deleted tables. It takes the open file, and returns the one to append to.
+// If the new file cannot be written, the old one stays until a later call. The result is nil if neither can be opened, so
+// that Badger's writes fail.
+func (m *Manifest) Shorten(file *os.File) *os.File {
+	path := filepath.Join(m.Dir, badger.ManifestFilename)
+	opened, err := file.Stat()
+	if err != nil || opened.Size() < max(longManifest, manifestGrowth*m.written) {
+		return file
+	}
+	if atPath, err := os.Stat(path); err != nil || !os.SameFile(opened, atPath) { // the directory may be another's by now
+		return file
+	}
+	draft := path + "-REWRITE" // Badger's own name for it
+	_ = disk.Remove(draft)
+	if err := m.writeShort(draft); err != nil {
+		_ = disk.Remove(draft)
+		return file
+	}
+	_ = file.Close()             // Windows replaces no open file
+	_ = disk.Rename(draft, path) // both list the same tables
+	for {
+		if file, err = m.reopen(path); !disk.LacksDescriptors(err) {
+			return file
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func (m *Manifest) writeShort(path string) error {
+	listed, err := m.Read()
+	if err != nil {
+		return err
+	}
+	var tables []*pb.ManifestChange
+	for id, t := range listed.Tables {
+		tables = append(tables, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(t.Level), Compression: uint32(t.Compression)})
+	}
+	content, err := encodeManifest(tables)
+	if err != nil {
+		return err
+	}
+	m.written = int64(len(content))
+	return createFile(path, content, true)
+}
+
+// reopen opens the manifest at its end. It syncs the name first, or a power cut could bring back the old file, which lacks
+// what is appended from now on.
+func (m *Manifest) reopen(path string) (*os.File, error) {
+	if err := disk.SyncDir(m.Dir); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := file.Seek(0, io.SeekEnd); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
 }

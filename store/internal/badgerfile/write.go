@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"math"
 	"math/bits"
 	"os"
@@ -16,9 +15,6 @@ import (
 	"github.com/dgraph-io/badger/v4/pb"
 	"github.com/dgraph-io/badger/v4/table"
 	"github.com/dgraph-io/badger/v4/y"
-	"google.golang.org/protobuf/proto"
-
-	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 const (
@@ -31,8 +27,6 @@ const (
 	narrowTableSize = 2*tableSize/BufferPerByte - 64<<10
 	// firstVersion is Badger's version of all written records. It continues after the highest one in its tables.
 	firstVersion = 1
-	// manifestHead has Badger's magic number, no number of the program, and version 8 of Badger's format.
-	manifestHead = "Bdgr\x00\x00\x00\x08"
 )
 
 // TableWriter fills an empty directory with sorted records, as the tables of Badger's lowest level. That takes a
@@ -101,13 +95,11 @@ func (w *TableWriter) Finish() error {
 	if err := w.endTable(); err != nil {
 		return err
 	}
-	list, err := proto.Marshal(&pb.ManifestChangeSet{Changes: w.tables})
+	manifest, err := encodeManifest(w.tables)
 	if err != nil {
 		return err
 	}
-	manifest := binary.BigEndian.AppendUint32([]byte(manifestHead), uint32(len(list)))
-	manifest = binary.BigEndian.AppendUint32(manifest, crc32.Checksum(list, codec.Castagnoli))
-	return w.writeFile(badger.ManifestFilename, append(manifest, list...))
+	return w.writeFile(badger.ManifestFilename, manifest)
 }
 
 // Close drops the records that are in no file yet.
@@ -126,11 +118,15 @@ func (w *TableWriter) dropBuilder() {
 }
 
 func (w *TableWriter) writeFile(name string, content []byte) error {
-	f, err := os.OpenFile(filepath.Join(w.options.Dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	return createFile(filepath.Join(w.options.Dir, name), content, w.options.SyncWrites)
+}
+
+func createFile(path string, content []byte, sync bool) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(content); err == nil && w.options.SyncWrites {
+	if _, err = f.Write(content); err == nil && sync {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())

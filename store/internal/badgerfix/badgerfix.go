@@ -7,6 +7,8 @@
 //   - If Badger cannot create the file of its next memtable, for lack of a descriptor or an inode, it goes on
 //     without one: reads panic, and the next write ends the process. [Control.Next] keeps the full memtable
 //     in use (TestLastDescriptorIsTaken in store).
+//   - A compaction that cannot create a table drops its records, and reports success. A [Gate] makes it fail
+//     (TestCompactionWithoutATable in store).
 //   - Close creates and removes files by their paths, which may belong to another process if the directory
 //     was replaced. [Control.Detach] prevents that (TestDisplacedDirectory in test/operation).
 //   - No call pauses Badger's background work, which ends the process on a full disk. [Control.Pause] uses a

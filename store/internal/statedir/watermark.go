@@ -14,10 +14,15 @@ import (
 // synced. It is written after the flush, so after a crash Badger must have at least that index. If
 // Badger has dropped the damaged end of its log, which it does not report, the state is older than
 // its watermark.
+//
+// The watermark also vouches for the state, if no compaction can have dropped records since all were last verified. That
+// is a second checksum of the index, so it lapses with the first flush of a process that does not renew it.
 type Watermark struct {
 	f       *os.File
 	enabled bool
 	last    uint64
+	vouched bool // when it was opened
+	vouches bool
 }
 
 // WatermarkName is the name of the watermark's file in a generation.
@@ -31,12 +36,37 @@ func OpenWatermark(dir string, enabled bool) (*Watermark, error) {
 	if err != nil {
 		return nil, err
 	}
-	var b [watermarkSize]byte
+	var b [vouchingSize]byte
 	n, _ := f.ReadAt(b[:], 0)
-	return &Watermark{f: f, enabled: enabled, last: parseWatermark(b[:n])}, nil
+	w := &Watermark{f: f, enabled: enabled, last: parseWatermark(b[:n])}
+	w.vouched = !enabled || b == encodeWatermark(w.last, true)
+	return w, nil
 }
 
-const watermarkSize = 12 // index and checksum
+const (
+	watermarkSize = 12 // index and checksum
+	vouchingSize  = 16 // and the checksum with all bits inverted
+)
+
+func encodeWatermark(index uint64, vouches bool) (b [vouchingSize]byte) {
+	binary.BigEndian.PutUint64(b[:], index)
+	sum := crc32.Checksum(b[:8], codec.Castagnoli)
+	binary.BigEndian.PutUint32(b[8:], sum)
+	if vouches {
+		binary.BigEndian.PutUint32(b[watermarkSize:], ^sum)
+	}
+	return b
+}
+
+// Vouched reports whether the last process has vouched for the state. Without syncs, the watermark knows nothing, and has
+// no doubts.
+func (w *Watermark) Vouched() bool { return w.vouched }
+
+// Vouch vouches for the state, now and with each further Set. No flush may run meanwhile.
+func (w *Watermark) Vouch() {
+	w.vouches = true
+	w.Set(w.last)
+}
 
 // parseWatermark returns 0 for a damaged watermark.
 func parseWatermark(b []byte) (index uint64) {
@@ -52,9 +82,7 @@ func (w *Watermark) Set(index uint64) {
 	if !w.enabled {
 		return
 	}
-	var b [watermarkSize]byte
-	binary.BigEndian.PutUint64(b[:], index)
-	binary.BigEndian.PutUint32(b[8:], crc32.Checksum(b[:8], codec.Castagnoli))
+	b := encodeWatermark(index, w.vouches)
 	_, _ = w.f.WriteAt(b[:], 0)
 	w.last = index
 }

@@ -1,0 +1,172 @@
+package badgerfix
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// playedBadger sends a gate what Badger would.
+type playedBadger struct {
+	*Gate
+	file      *os.File
+	inMemory  badger.Manifest
+	threshold int
+	shortened int
+	results   []error
+}
+
+func play() *playedBadger {
+	b := &playedBadger{file: os.Stdout}
+	b.Gate = NewGate(b, func(err error) { b.results = append(b.results, err) })
+	return b
+}
+
+func (b *playedBadger) open() *playedBadger {
+	b.attach(&manifest{lock: &sync.Mutex{}, file: &b.file, inMemory: &b.inMemory, threshold: &b.threshold})
+	return b
+}
+
+func (b *playedBadger) Shorten(f *os.File) *os.File { b.shortened++; return f }
+
+func (*playedBadger) Read() (badger.Manifest, error) { return badger.Manifest{Creations: 7}, nil }
+
+func (b *playedBadger) fills(compactor int, keys ...uint64) {
+	for _, n := range keys {
+		b.Hear(filledTable, []any{compactor, n})
+	}
+}
+
+// enters adds a table to the manifest in memory for each of the levels.
+func (b *playedBadger) enters(levels ...uint32) {
+	b.inMemory.Levels = slices.Grow(b.inMemory.Levels, 7)[:7]
+	for id, level := range levels {
+		l := &b.inMemory.Levels[level]
+		if l.Tables == nil {
+			l.Tables = map[uint64]struct{}{}
+		}
+		l.Tables[uint64(id)] = struct{}{}
+	}
+}
+
+// commits ends a compaction that deletes two tables, and reports whether it could write the manifest.
+func (b *playedBadger) commits(compactor int, levels ...uint32) bool {
+	b.enters(levels...)
+	b.Hear(deletesUnknown, nil)
+	b.Hear(deletesUnknown, nil)
+	if b.file == nil {
+		b.Hear(compactionFailed, []any{compactor, os.ErrInvalid})
+		return false
+	}
+	b.Hear(compactionDone, []any{compactor})
+	return true
+}
+
+func TestGateCountsTables(t *testing.T) {
+	b := play().open()
+	for _, c := range []struct {
+		what   string
+		keys   []uint64
+		levels []uint32
+		passes bool
+	}{
+		{"all tables", []uint64{5, 5}, []uint32{6, 6}, true},
+		{"one lacks", []uint64{5, 5}, []uint32{6}, false},
+		{"all lack", []uint64{5}, nil, false},
+		{"all keys were deleted", []uint64{0, 0}, nil, true},
+		{"a memtable in place of one", []uint64{5, 5}, []uint32{0, 1}, false},
+		{"a memtable beside all", []uint64{5, 0}, []uint32{0, 1}, true},
+	} {
+		b.results, b.shortened = nil, 0
+		b.fills(0, c.keys...)
+		if passed := b.commits(0, c.levels...); passed != c.passes || errors.Is(b.results[0], ErrLostTable) == c.passes ||
+			b.file == nil || (b.shortened == 1) != c.passes {
+			t.Errorf("%s: passed %v with %v, and the file is %v", c.what, passed, b.results, b.file)
+		}
+	}
+	if b.threshold < 1<<30 {
+		t.Error("Badger may write the emptied manifest to its file")
+	}
+	if b.Hear(deletesUnknown, nil) || b.Hear("something else", nil) || !b.Hear(failureRepeated, nil) {
+		t.Error("the wrong messages reach the log")
+	}
+}
+
+func TestCompactionsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := play()
+		var filled [2]bool
+		start := func(compactor int) {
+			go func() {
+				b.fills(compactor, 5)
+				filled[compactor] = true
+			}()
+			synctest.Wait()
+		}
+		if start(0); filled[0] {
+			t.Error("a compaction has passed before the gate was attached")
+		}
+		b.open()
+		synctest.Wait()
+		start(1)
+		b.Hear(compactionFailed, []any{173, errors.New("before its first table")})
+		if synctest.Wait(); !filled[0] || filled[1] {
+			t.Errorf("filled: %v", filled)
+		}
+		passed := b.commits(0, 6)
+		if synctest.Wait(); !passed || !filled[1] || b.commits(1) {
+			t.Errorf("filled: %v; results: %v", filled, b.results)
+		}
+	})
+}
+
+func TestFailedOpenEndsTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := play()
+		go b.fills(0, 5)
+		if synctest.Wait(); b.Hear(openFailed, nil) || b.Works() {
+			t.Error("the failure is not logged, or the gate claims to work")
+		}
+	})
+}
+
+// With a Badger that refuses to delete an unknown table, the gate would stop all compactions.
+func TestGateStandsDown(t *testing.T) {
+	b := play().open()
+	b.fills(0, 5)
+	b.Hear(compactionFailed, []any{0, errors.New("the directory cannot be synced")})
+	b.fills(0, 5)
+	b.enters(6)
+	b.Hear(deletesUnknown, nil)
+	if b.Hear(compactionFailed, []any{0, errors.New("the manifest cannot be written")}); !b.Works() {
+		t.Fatal("other failures end the gate")
+	}
+	b.fills(0, 5)
+	b.enters(6)
+	b.Hear(compactionFailed, []any{0, errors.New("no such table")})
+	if b.fills(1, 5); b.Works() || b.inMemory.Creations != 7 {
+		t.Errorf("the manifest is %+v", b.inMemory)
+	}
+}
+
+func TestGateFitsThisBadger(t *testing.T) {
+	db := openSmall(t, 0)
+	defer db.Close()
+	var log strings.Builder
+	fix := Of(db, slog.New(slog.NewTextHandler(&log, nil)))
+	b := play()
+	if b.attachTo(fix); !b.Works() || !logsCompactions() || log.Len() > 0 {
+		t.Errorf("it does not: %s", &log)
+	}
+	fix.private = withPrivate(map[string]any{"manifest.fp": os.Stdout})
+	if b.attachTo(fix); b.Works() || !strings.Contains(log.String(), "records may be lost") {
+		t.Errorf("with other fields, the log has: %s", &log)
+	}
+}
