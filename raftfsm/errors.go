@@ -20,7 +20,7 @@ var (
 	ErrNotClosed = errors.New("not closed yet")
 	// ErrNoLeader means that for some time no node could commit anything.
 	ErrNoLeader = errors.New("no leader")
-	// ErrStopped means that the state machine found something that it must not skip, or that the
+	// ErrStopped means that the state machine found something that it must not skip, or is stuck, or that the
 	// disk of the log failed. It wraps the cause. The node can still be read, but commits nothing
 	// until your program opens it again.
 	ErrStopped = errors.New("node stopped")

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/machine"
+	"github.com/chronos-go/chronos/raftfsm/internal/stall"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -36,6 +37,7 @@ type fsm struct {
 	emptySnapshots bool
 	omitsContent   func() bool // reports whether a snapshot on a disk is written without the state; may be nil
 
+	watch     *stall.Watch // times each call of Raft
 	applied   progress
 	checksums *recentChecksums // nil on a node that is alone
 
@@ -51,6 +53,7 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 		onApply = func(*Effects) {}
 	}
 	f := &fsm{st: st, onApply: onApply, log: log, writing: make(chan struct{}, 1), stopCh: make(chan struct{})}
+	f.watch = stall.New(stall.Node{Steps: st.Steps, LacksRoom: f.lacksRoom, Stalled: func() { f.stop(errStuck) }})
 	f.spareEffects.New = func() any { return &Effects{} }
 	var err error
 	if f.machine, err = machine.New(st, level); err != nil {
@@ -58,6 +61,14 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 	}
 	f.applied.advance(st.Index())
 	return f
+}
+
+var errStuck = fmt.Errorf("the state machine is stuck: it has applied nothing for %v, and waits for neither a processor nor the disk", stall.Limit)
+
+// lacksRoom reports whether the store cannot write for lack of space, descriptors or inodes.
+func (f *fsm) lacksRoom() bool {
+	g := f.st.Guard()
+	return g != nil && (g.Check() != nil || g.CheckNewFiles() != nil)
 }
 
 // stopped returns why the state machine has stopped, nil while it applies entries.
@@ -74,9 +85,13 @@ func (f *fsm) stop(err error) {
 	f.stopOnce.Do(func() {
 		f.stopErr.Store(&err)
 		close(f.stopCh)
+		f.watch.Stop()
+		advice := "fix the cause of the error, often the disk, then restart this node"
+		if errors.Is(err, errStuck) {
+			advice = "restart this process; no acknowledged write is lost"
+		}
 		if !f.closing.Load() {
-			f.log.Error("chronos: state machine stopped", "error", err,
-				"advice", "fix the cause of the error, often the disk, then restart this node")
+			f.log.Error("chronos: state machine stopped", "error", err, "advice", advice)
 		}
 	})
 }
@@ -124,6 +139,8 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	if err := f.stopped(); err != nil {
 		return 0, err
 	}
+	f.watch.Begin()
+	defer f.watch.End()
 	f.writing <- struct{}{}
 	defer func() { <-f.writing }()
 	tx := f.st.Begin()
@@ -191,6 +208,7 @@ func (f *fsm) commit(tx *store.Tx) error {
 		if !errors.Is(err, store.ErrDiskFull) {
 			return err
 		}
+		f.watch.Excuse()
 		select {
 		case <-f.stopCh:
 			return err

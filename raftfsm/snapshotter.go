@@ -23,6 +23,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.emptySnapshots {
 		return emptySnapshot{}, nil
 	}
+	f.watch.Begin() // entries wait for the flush
+	defer f.watch.End()
 	if g := f.st.Guard(); g != nil {
 		if err := g.Check(); err != nil {
 			return nil, err
@@ -52,6 +54,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	if index, ok := storage.SnapshotIndex(r); ok && index < f.st.Index() {
 		return fmt.Errorf("%w: the snapshot is of entry %d, the state of %d", errStale, index, f.st.Index())
 	}
+	f.watch.Begin()
+	defer f.watch.End()
 	f.writing <- struct{}{}
 	defer func() { <-f.writing }()
 	if err := f.st.Restore(r); err != nil {

@@ -38,7 +38,9 @@ func failedStartsIn(dir string) failedStarts { return failedStarts{path: filepat
 func StartSucceeded(dir string) { failedStartsIn(dir).clear() }
 
 // RebuildState makes the next start rebuild the state from the log and the snapshots.
-func RebuildState(dir string, reason error) { failedStartsIn(dir).distrustState(reason.Error()) }
+func RebuildState(dir string, reason error) error {
+	return failedStartsIn(dir).distrustState(reason.Error())
+}
 
 // read parses the file that counts crashed starts. It is one line: "<count>", or "<count> <reason>" if a
 // process found the state damaged. A missing or unreadable file counts as 0.
@@ -75,9 +77,9 @@ func (s failedStarts) clear() {
 
 // distrustState makes the next start rebuild the state. It writes the line "<count> <reason>", which
 // read parses.
-func (s failedStarts) distrustState(reason string) {
+func (s failedStarts) distrustState(reason string) error {
 	reason = strings.Join(strings.Fields(reason), " ")
-	_ = s.write(fmt.Sprintf("%d %s\n", crashesUntilVerify, reason))
+	return s.write(fmt.Sprintf("%d %s\n", crashesUntilVerify, reason))
 }
 
 // write replaces the file. It does not sync: a power cut is not a failed start.
