@@ -6,6 +6,7 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/chronos-go/chronos/internal/base/container"
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
@@ -95,8 +96,9 @@ func (s *Store) setCurrent(g *generation) error {
 	s.current.Lock()
 	defer s.current.Unlock()
 	s.current.name = g.name
+	write := s.layout.SetCurrent
 	if g.compressed.Load() {
-		return s.layout.SetCompressed(g.name)
+		write = s.layout.SetCompressed
 	}
-	return s.layout.SetCurrent(g.name)
+	return disk.AwaitDescriptors(s.ctx.Done(), func() error { return write(g.name) })
 }

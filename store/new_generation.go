@@ -142,7 +142,7 @@ func (d *generationDraft) discard() error {
 	if d.s.filesGone.Load() != nil {
 		return nil
 	}
-	return disk.RemoveAll(d.dir)
+	return d.s.removeFiles(d.dir)
 }
 
 // completeGeneration writes the store's own records to a new generation, meta/format and meta/applied.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -93,4 +94,28 @@ func TestNoInodes(t *testing.T) {
 		}
 	}
 	survivesShortage(t, Options{Dir: dir}, begin, func() { _ = os.RemoveAll(others) }, "out of inodes")
+}
+
+// Once CURRENT may name the new generation, giving up would stop the store. A generation that stays would fill the disk.
+func TestLastStepsWaitForDescriptors(t *testing.T) {
+	s := open(t, Options{Dir: fastDir(t), NoCompaction: true})
+	draft, err := s.newDraft(s.Applied())
+	if err := errors.Join(err, os.WriteFile(filepath.Join(draft.dir, "000001.sst"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []func() error{func() error { return s.setCurrent(s.live()) }, draft.discard} {
+		var limit unix.Rlimit
+		if err := errors.Join(unix.Getrlimit(unix.RLIMIT_NOFILE, &limit), unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max})); err != nil {
+			t.Fatal(err)
+		}
+		var lifting sync.WaitGroup
+		lifting.Go(func() {
+			time.Sleep(50 * time.Millisecond)
+			_ = unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)
+		})
+		if err := step(); err != nil {
+			t.Error(err)
+		}
+		lifting.Wait()
+	}
 }

@@ -187,9 +187,15 @@ func (s *Store) removeWhenPossible(g *generation) {
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
 	if g.onDisk() && s.filesGone.Load() == nil {
-		err = errors.Join(err, disk.RemoveAll(g.dir))
+		err = errors.Join(err, s.removeFiles(g.dir))
 	}
 	if err != nil {
 		s.log.Warn("chronos: cannot remove replaced state; the next start removes it", "path", g.dir, "error", err)
 	}
+}
+
+// removeFiles deletes the directory of a generation. It waits for descriptors, or a whole copy of the state would stay until
+// the next start, with all that was erased since.
+func (s *Store) removeFiles(dir string) error {
+	return disk.AwaitDescriptors(s.ctx.Done(), func() error { return disk.RemoveAll(dir) })
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Without a free descriptor or inode, no file can be created. That is no damage, and it passes, so the
@@ -51,6 +52,22 @@ func LacksDescriptors(err error) bool {
 		}
 	}
 	return false
+}
+
+// AwaitDescriptors repeats an operation for as long as it lacks a descriptor, or until stop is closed. It is for a step that
+// follows one which cannot be undone, where giving up would stop the node.
+func AwaitDescriptors(stop <-chan struct{}, operation func() error) error {
+	for {
+		err := operation()
+		if !LacksDescriptors(err) {
+			return err
+		}
+		select {
+		case <-stop:
+			return err
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
 }
 
 // CheckNewFiles returns a ShortageError if new files cannot be created. Check then refuses writes until

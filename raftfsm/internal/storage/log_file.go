@@ -105,13 +105,23 @@ func (c *logDraft) writeTo(l *LogStore) error {
 // rename makes the new file the directory's raft.db, durably. It first removes the watermark, the
 // file that says how far the old log reached. Otherwise the new log would seem to have lost entries.
 func (c *logDraft) rename() error {
-	if err := removeWatermark(c.dir); err != nil {
-		return err
+	for _, step := range c.renameSteps() {
+		if err := step(); err != nil {
+			return err
+		}
 	}
-	if err := disk.Rename(c.path(), filepath.Join(c.dir, logName)); err != nil {
-		return err
+	return nil
+}
+
+// renameSteps returns the steps of rename. One that has failed may be repeated.
+func (c *logDraft) renameSteps() []func() error {
+	sync := func() error { return disk.SyncDir(c.dir) }
+	return []func() error{
+		func() error { return removeWatermark(c.dir) },
+		sync,
+		func() error { return disk.Rename(c.path(), filepath.Join(c.dir, logName)) },
+		sync,
 	}
-	return disk.SyncDir(c.dir)
 }
 
 // openLog reads and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError

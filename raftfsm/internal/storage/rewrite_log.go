@@ -159,7 +159,7 @@ func (w *logRewrite) switchFiles() error {
 	if err := disk.Unseal(w.draft.dir); err != nil {
 		return err
 	}
-	if err := s.reopenAfter(w.draft.rename); err != nil {
+	if err := s.switchTo(w.draft); err != nil {
 		return err
 	}
 	if s.watermark != nil && w.count > 0 { // a backup without it would not replace a later one
@@ -188,16 +188,18 @@ func (w *logRewrite) copySettings() error {
 	return nil
 }
 
-// reopenAfter closes raft.db for a function that replaces it, and opens it again. After an error the node stops,
-// because it is not known which file a start would find. The caller holds writeLock.
-func (s *LogStore) reopenAfter(replace func() error) error {
+// switchTo closes raft.db, puts a draft in its place, and opens that. It waits for descriptors. After an error the node
+// stops, because it is not known which file a start would find. The caller holds writeLock.
+func (s *LogStore) switchTo(draft *logDraft) error {
 	s.replacing.Lock()
 	defer s.replacing.Unlock()
 	if err := s.closeFiles(); err != nil {
 		return s.failWrites("close", err)
 	}
-	if err := replace(); err != nil {
-		return s.failWrites("replace", err)
+	for _, step := range draft.renameSteps() {
+		if err := disk.AwaitDescriptors(s.closing, step); err != nil {
+			return s.failWrites("replace", err)
+		}
 	}
 	if err := s.openFilesAgain(); err != nil {
 		return s.failWrites("open", err)
@@ -207,20 +209,23 @@ func (s *LogStore) reopenAfter(replace func() error) error {
 
 // openFilesAgain opens raft.db after closeFiles, for the backend, the watermark and the reserve.
 func (s *LogStore) openFilesAgain() error {
-	b, err := openBolt(s.path, s.noSync)
-	if err != nil {
+	err := disk.AwaitDescriptors(s.closing, func() error {
+		b, err := openBolt(s.path, s.noSync)
+		if err == nil {
+			s.backend = b
+			s.file = b
+		}
+		return err
+	})
+	if err == nil && s.watermark != nil {
+		s.watermark.file = nil
+		err = disk.AwaitDescriptors(s.closing, func() (err error) {
+			s.watermark.raftDB, err = os.Open(s.path)
+			return err
+		})
+	}
+	if err != nil || s.reserve == nil {
 		return err
 	}
-	s.backend = b
-	s.file = b
-	if s.watermark != nil {
-		s.watermark.file = nil
-		if s.watermark.raftDB, err = os.Open(s.path); err != nil {
-			return err
-		}
-	}
-	if s.reserve == nil {
-		return nil
-	}
-	return s.reserve.reopen(s.path)
+	return disk.AwaitDescriptors(s.closing, func() error { return s.reserve.reopen(s.path) })
 }

@@ -50,6 +50,9 @@ type snapshotStore struct {
 	logID           string // of the log in raft.db; "" while that is unknown
 	onSnapshotTaken func(*raft.SnapshotMeta)
 
+	creating sync.Mutex // held from before a snapshot has a folder until sinks has it
+	sinks    sync.Map   // the IDs of the snapshots that are being written
+
 	listing sync.RWMutex // no snapshot disappears while List reads it
 
 	readers *snapshotReaders // nil where open files can be removed
@@ -80,11 +83,13 @@ type withoutWarnings struct{ hclog.Logger }
 
 func (withoutWarnings) Warn(string, ...any) {}
 
-// removeUnfinished removes snapshots that an earlier process was writing or removing. Raft does not.
+// removeUnfinished removes the snapshots that nobody writes any more, or that were not removed whole: those of an earlier
+// process, and those that failed for lack of descriptors. Raft does not.
 func (s *snapshotStore) removeUnfinished() error {
 	names, err := s.allNames()
 	for _, name := range names {
-		if strings.HasSuffix(name, snapshotTemp) {
+		id, isUnfinished := strings.CutSuffix(name, snapshotTemp)
+		if _, isWritten := s.sinks.Load(id); isUnfinished && !isWritten {
 			err = errors.Join(err, disk.RemoveAll(filepath.Join(s.dir, name)))
 		}
 	}
@@ -191,6 +196,9 @@ func (s *snapshotStore) renameOld(kept int) (paths []string, err error) {
 // and the ID of the log that the snapshot belongs to.
 func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
 	ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	s.creating.Lock()
+	defer s.creating.Unlock()
+	_ = s.removeUnfinished() // the next snapshot tries again
 	sink, err := s.files.Create(v, index, term, c, ci, t)
 	if err != nil {
 		return nil, errors.Join(err, s.removeUnfinished())
@@ -208,6 +216,7 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	if _, err := sink.Write(h.encode()); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
+	s.sinks.Store(sink.ID(), nil)
 	return &snapshotSink{SnapshotSink: sink, store: s}, nil
 }
 
@@ -224,10 +233,17 @@ type snapshotSink struct {
 	allowed int64 // bytes until the next check of the free space
 }
 
+// Cancel gives a snapshot up (raft.SnapshotSink).
+func (s *snapshotSink) Cancel() error {
+	defer s.store.sinks.Delete(s.ID())
+	return s.SnapshotSink.Cancel()
+}
+
 // Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and
 // snapshots/, but not the snapshot's own folder. That must be durable too before the log is
 // shortened.
 func (s *snapshotSink) Close() error {
+	defer s.store.sinks.Delete(s.ID())
 	err := s.SnapshotSink.Close()
 	if rename := (*os.LinkError)(nil); errors.As(err, &rename) && disk.IsHeld(err) { // on Windows, that is Raft's last step
 		err = disk.Rename(rename.Old, rename.New)

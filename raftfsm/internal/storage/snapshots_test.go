@@ -213,3 +213,19 @@ func TestOwnFolderOfSnapshotsIsPrivate(t *testing.T) {
 		t.Error(info, err)
 	}
 }
+
+// A snapshot from the leader can arrive while the node takes its own.
+func TestSnapshotUnderWayStays(t *testing.T) {
+	s, err := openSnapshots(t.TempDir(), slog.New(slog.DiscardHandler), hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := s.create(1, 1, raft.Configuration{})
+	second, secondErr := s.create(2, 1, raft.Configuration{})
+	if err := errors.Join(err, secondErr); err != nil {
+		t.Fatal(err)
+	}
+	if names, err := s.allNames(); len(names) != 2 || errors.Join(err, first.Cancel(), second.Cancel()) != nil {
+		t.Errorf("%q: %v", names, err)
+	}
+}

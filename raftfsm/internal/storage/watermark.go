@@ -133,15 +133,12 @@ func (w *watermark) sum(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:16], castagnoli), castagnoli, w.owner)
 }
 
-// removeWatermark durably removes the watermark file, if there is one. A new raft.db counts its
+// removeWatermark removes the watermark file, if there is one. A new raft.db counts its
 // transactions from the beginning, so the old watermark would report lost entries.
 func removeWatermark(dir string) error {
 	err := disk.Remove(filepath.Join(dir, watermarkName))
 	if os.IsNotExist(err) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	return disk.SyncDir(dir)
+	return err
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/pb"
@@ -87,12 +86,11 @@ func (m *Manifest) Shorten(file *os.File) *os.File {
 	}
 	_ = file.Close()             // Windows replaces no open file
 	_ = disk.Rename(draft, path) // both list the same tables
-	for {
-		if file, err = m.reopen(path); !disk.LacksDescriptors(err) {
-			return file
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	_ = disk.AwaitDescriptors(nil, func() (err error) {
+		file, err = m.reopen(path)
+		return err
+	})
+	return file
 }
 
 func (m *Manifest) writeShort(path string) error {
