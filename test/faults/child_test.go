@@ -38,14 +38,18 @@ type childConfig struct {
 	HoldBack bool // every flush holds records back, as under load
 	Fill     int  // size of the descriptions of edited jobs, to grow the log
 
+	Sticks bool // the state machine waits for ever, once the file stickFile(Dir) exists
+	Items  int  // how many modeShortages enqueues
+
 	MaxLevel uint32 // not 0: be a program that knows no higher feature level
 
 	Cluster *nodeConfig // not nil: be a node of a cluster, and do what the parent orders
 }
 
 const (
-	modeWork      = "work" // dump, then run and change jobs until told to stop
-	modeCheckOnly = "look" // dump, see if writing works, close
+	modeWork      = "work"      // dump, then run and change jobs until told to stop
+	modeCheckOnly = "look"      // dump, see if writing works, close
+	modeShortages = "shortages" // enqueue while file descriptors come and go, and check the result
 )
 
 // What a parent tells a working child. Both stop the changes and wait until
@@ -81,6 +85,9 @@ func childMain(configJSON string) int {
 	if cfg.Cluster != nil {
 		rec.node = cfg.Cluster.Node
 		return c.runNode()
+	}
+	if cfg.Mode == modeShortages {
+		return c.runWithShortages()
 	}
 	return c.run()
 }
@@ -118,7 +125,11 @@ func (c *child) logger() *slog.Logger {
 
 // newScheduler opens a scheduler that takes snapshots all the time, so that faults find one under way.
 func (c *child) newScheduler(options chronos.Options) (*chronos.Scheduler, error) {
+	options.Probes = &chronos.Probes{}
 	testhook.Of(&options).Raft = func(node *raftfsm.Config) {
+		if c.cfg.Sticks {
+			c.makeSticky(node)
+		}
 		node.NoSync, node.HoldBackAlways = c.cfg.NoSync, c.cfg.HoldBack
 		node.MaxLevel = c.cfg.MaxLevel
 		c.trap.Install(node)
@@ -127,7 +138,11 @@ func (c *child) newScheduler(options chronos.Options) (*chronos.Scheduler, error
 			node.SnapshotThreshold, node.SnapshotInterval = c.cfg.Cluster.Snapshot, time.Second
 		}
 	}
-	return chronos.New(options)
+	s, err := chronos.New(options)
+	if err == nil && c.cfg.Sticks {
+		go c.supervise(s, options.Probes)
+	}
+	return s, err
 }
 
 // run opens a single scheduler, saves the state it finds to a file for the parent test, and returns

@@ -28,10 +28,12 @@
 //	TestKillInCrowd, TestPowerCutInCrowd, TestClusterCrowd  -crowd 3000  in the middle of a crowd, and of its migration to level 6
 //	TestBitRot    -flips 40      flipped bits and truncations in every kind of file
 //	TestFullDisk  -fills 1       a volume that fills up while it is written to
+//	TestShortages -shortage-items 60000  file descriptors come and go under load; not on Windows
+//	TestClusterStuck -cluster-stalls 1   a state machine stops applying, and a supervisor watches Live
 //	TestLeaks     -reopens 30    goroutines, descriptors and files after Close
 //	TestSoak      -soak 10m      1,000 jobs a second for real time
 //
-// TestSoak and the tests of a cluster or a crowd run only if their flag is given.
+// TestSoak, TestShortages and the tests of a cluster or a crowd run only if their flag is given.
 //
 // Each proof has a control, in which the fault is one that must be noticed: an
 // answer given before the write, a disk without fsync, a ledger with a row

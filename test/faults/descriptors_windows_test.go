@@ -1,0 +1,5 @@
+package faults
+
+import "errors"
+
+func limitDescriptors() error { return errors.ErrUnsupported }
