@@ -81,13 +81,13 @@ func NewGate(upkeep Upkeep, ended func(error)) *Gate {
 
 // Attach puts the gate to work, and warns if it cannot.
 func (g *Gate) Attach(db *badger.DB, log *slog.Logger) {
-	g.attachTo(&Control{db: db, private: reflect.ValueOf(db), log: log})
+	g.attachTo(&Control{db: db, private: reflect.ValueOf(db), log: log}, Untested())
 }
 
-func (g *Gate) attachTo(c *Control) {
+func (g *Gate) attachTo(c *Control, untested string) {
 	const consequence = "records may be lost when file descriptors or inodes run out, until the next start rebuilds them"
 	m, found := findManifest(c.private)
-	if c.db.Opts().InMemory || !c.require(found && (Untested() == "" || logsCompactions()), consequence) {
+	if c.db.Opts().InMemory || !c.require(found && (untested == "" || logsCompactions()), consequence) {
 		m = nil
 	}
 	g.attach(m)
@@ -237,13 +237,17 @@ var logsCompactions = sync.OnceValue(func() bool {
 		return false
 	}
 	err = errors.Join(db.Update(func(w *badger.Txn) error { return w.Set(unusedKey, nil) }), db.Close())
-	_, begins := heard.Load(filledTable)
-	_, ends := heard.Load(compactionDone)
-	return err == nil && begins && ends
+	return err == nil && heard.boundTurns()
 })
 
 // formats is a logger that collects the formats of its debug messages.
 type formats struct{ sync.Map }
+
+func (f *formats) boundTurns() bool {
+	_, begins := f.Load(filledTable)
+	_, ends := f.Load(compactionDone)
+	return begins && ends
+}
 
 func (f *formats) Debugf(format string, _ ...any) { f.Store(format, nil) }
 func (*formats) Infof(string, ...any)             {}

@@ -162,11 +162,21 @@ func TestGateFitsThisBadger(t *testing.T) {
 	var log strings.Builder
 	fix := Of(db, slog.New(slog.NewTextHandler(&log, nil)))
 	b := play()
-	if b.attachTo(fix); !b.Works() || !logsCompactions() || log.Len() > 0 {
+	if b.attachTo(fix, "a fork"); !b.Works() || log.Len() > 0 {
 		t.Errorf("it does not: %s", &log)
 	}
 	fix.private = withPrivate(map[string]any{"manifest.fp": os.Stdout})
-	if b.attachTo(fix); b.Works() || !strings.Contains(log.String(), "records may be lost") {
+	if b.attachTo(fix, ""); b.Works() || !strings.Contains(log.String(), "records may be lost") {
 		t.Errorf("with other fields, the log has: %s", &log)
+	}
+}
+
+// Without either message, a compaction would never get its turn, or keep it for ever.
+func TestTrialNeedsBothMessages(t *testing.T) {
+	for _, format := range []string{filledTable, compactionDone} {
+		heard := &formats{}
+		if heard.Debugf(format); heard.boundTurns() {
+			t.Errorf("%q is enough", format)
+		}
 	}
 }
