@@ -236,7 +236,7 @@ pause-cost: # a pause across one due time of BILLS customers and its repair, bes
 
 # NEXT is a commit that "compare" takes in place of this tree. With 60 STORIES or more, it also plays the seeds 1 to 60,
 # which must show each intended difference. From 51168de on, every sixth seed also has a story of three nodes.
-PREVIOUS ?= e112f2e
+PREVIOUS ?= 4b6e541
 NEXT     ?=
 STORIES  ?= 400
 
