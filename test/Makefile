@@ -102,7 +102,7 @@ QUEUE = TMPDIR=$${TMPDIR:-/var/tmp} $(GO) test ./memory -tags campaign -count=1 
 .PHONY: containers history-peak
 containers: # in each container, with a backup, an erasure, a kill and a join; needs the right to make a control group
 	$(QUEUE) -run TestContainers -containers '$(CONTAINERS)'
-history-peak: # its peak memory and its folder without a container; fails above 200 MiB
+history-peak: # its peak memory and its folder without a container; fails above 300 MiB
 	$(QUEUE) -run TestHistoryPeak
 
 DAYS ?= 365

@@ -56,7 +56,10 @@ func TestContainersControl(t *testing.T) {
 	t.Log("as it must be:", err)
 }
 
-// Without a container, where nothing makes Go's collector work harder, a long history stays within the limit.
+// historyLimit is above limit, because Badger's compactions of a long history fill many tables at once.
+const historyLimit = 300
+
+// Without a container, where nothing makes Go's collector work harder, a long history stays within historyLimit.
 func TestHistoryPeak(t *testing.T) {
 	skipWithoutMails(t)
 	dir := t.TempDir()
@@ -72,8 +75,8 @@ func TestHistoryPeak(t *testing.T) {
 	folder := disk.Usage(dir)
 	check(t, s.play("stop", p.stop))
 	t.Logf("%d mails, %.0f a second: peak %d MiB, folder %d MiB, and %d MiB after Close", *mails, rate, s.peak, folder>>20, disk.Usage(dir)>>20)
-	if s.peak == 0 || s.peak > limit {
-		t.Errorf("the peak of %d MiB misses the goal of %d MiB", s.peak, limit)
+	if s.peak == 0 || s.peak > historyLimit {
+		t.Errorf("the peak of %d MiB misses the goal of %d MiB", s.peak, historyLimit)
 	}
 }
 

@@ -29,7 +29,7 @@ func mailsCase() bench {
 	return bench{
 		name: "mails", about: "a month of mails with keys, and empty handlers: the folder, or River's table with its indexes", mainFigure: "disk", ratioTo: "river",
 		engines: []engine{{name: "chronos", run: mailsChronos}, {name: "river", needs: needPostgres, run: mailsRiver}},
-		goals:   []goal{{figure: "disk", timesPeer: 1, peerPattern: "^river$"}, {figure: "peak", limit: 200, isMemory: true}}, // MiB
+		goals:   []goal{{figure: "disk", timesPeer: 1, peerPattern: "^river$"}, {figure: "peak", limit: 300, isMemory: true}}, // MiB
 	}
 }
 

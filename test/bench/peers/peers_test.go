@@ -199,9 +199,9 @@ func TestMissedMemoryGoalFails(t *testing.T) {
 		short  bool
 		fails  bool
 	}{
-		{name: "mails", figure: figure{"peak", 200, "MiB"}},
-		{name: "mails", figure: figure{"peak", 201, "MiB"}, fails: true},
-		{name: "mails", figure: figure{"peak", 201, "MiB"}, short: true},
+		{name: "mails", figure: figure{"peak", 300, "MiB"}},
+		{name: "mails", figure: figure{"peak", 301, "MiB"}, fails: true},
+		{name: "mails", figure: figure{"peak", 301, "MiB"}, short: true},
 		{name: "empty", figure: figure{"resident", 41, "MiB"}, fails: true},
 		{name: "empty", figure: figure{"cpu", 100, "%"}},
 		{name: "schedules", figure: figure{"unmapped", 1000, "MiB"}}, // its peer takes no part
