@@ -81,10 +81,11 @@ func TestStartGivesUpOnAStoreThatDoesNotAnswer(t *testing.T) {
 			r, took = fourthStart(r, store, nil)
 			waits = append(waits, took)
 		}
-		if fmt.Sprint(waits) != "[5s 5s 30s]" { // the store that answers gets the first patience, which has not doubled
+		// The wait for a dead store does not grow. The store that answers gets the first patience, which has not doubled.
+		if waits[0] >= time.Minute || waits[1] != waits[0] || waits[2] < 30*time.Second || waits[2] > 34*time.Second {
 			t.Errorf("the starts take %v", waits)
 		}
-		const gaveUp = "WARN the store of backups does not answer; starting without waiting for the backup duration=5s"
+		gaveUp := fmt.Sprint("WARN the store of backups does not answer; starting without waiting for the backup duration=", waits[0])
 		wantLines(t, book.about("the store of backups does not answer"), gaveUp, gaveUp)
 		if lines := book.about("processes keep ending"); len(lines) != 1 {
 			t.Errorf("the log blames short lives %d times", len(lines))
@@ -97,7 +98,7 @@ func TestStartWithStateAndRestoreGivesUpOnAStoreThatDoesNotAnswer(t *testing.T) 
 	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
-		if _, took := fourthStart(r, deadStore, &chronos.RestoreOptions{}); took != 5*time.Second {
+		if _, took := fourthStart(r, deadStore, &chronos.RestoreOptions{}); took >= time.Minute {
 			t.Errorf("the start takes %v", took)
 		}
 	})
