@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -103,6 +106,86 @@ func TestStartWithStateAndRestoreGivesUpOnAStoreThatDoesNotAnswer(t *testing.T) 
 		}
 	})
 }
+
+// Both waits together leave a start half of its time, and a start that is interrupted blames nothing.
+func TestWaitsForABackupShareHalfOfTheDeadline(t *testing.T) {
+	t.Parallel()
+	const deadline = 20 * time.Second
+	for name, c := range map[string]struct {
+		store       func() backup.Store
+		interruptAt time.Duration
+		warnings    int
+	}{
+		"a dead store":             {deadStore, deadline, 1},
+		"long uploads":             {storeOfLongUploads, deadline, 1},
+		"a dead store, and a stop": {deadStore, 6 * time.Second, 0},
+		"long uploads, and a stop": {storeOfLongUploads, 6 * time.Second, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+				r.MustPut(chronos.Job{})
+				r.Stop()
+				notes := duties.Open(r.Opts.Dir, func() error { return nil })
+				for range 3 { // short lives
+					notes.Begin(duties.Backup, 0)
+				}
+				var book logbook
+				opts := r.Opts
+				opts.Backups, opts.Logger = &chronos.Backups{Store: c.store()}, book.logger("")
+				ctx, cancel := context.WithTimeout(r.Ctx, deadline)
+				defer cancel()
+				defer time.AfterFunc(c.interruptAt, cancel).Stop()
+				began := time.Now()
+				s, err := chronos.NewContext(ctx, opts)
+				r.Must(err)
+				defer s.Close()
+				if took := time.Since(began).Round(time.Second); took != min(c.interruptAt, deadline/2) {
+					t.Errorf("the start takes %v", took)
+				}
+				if lines := append(book.about("the store of backups does not answer"), book.about("processes keep ending")...); len(lines) != c.warnings {
+					t.Errorf("the log says %q", lines)
+				}
+			})
+		})
+	}
+}
+
+// The first call of a process may have to wait for a disk, a mount or a name server.
+func TestShortLivesGetABackupFromAStoreThatAnswersLate(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []time.Duration{6 * time.Second, 40 * time.Second} {
+		rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+			r.MustPut(chronos.Job{})
+			var files *shelf
+			_, took := fourthStart(r, func() backup.Store {
+				files = newShelf()
+				return wakingStore{files, time.Now().Add(delay)}
+			}, nil)
+			names, err := files.List(r.Ctx)
+			if !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".backup") }) {
+				t.Errorf("the first call takes %v, and after a start of %v the store has %v (%v)", delay, took, names, err)
+			}
+		})
+	}
+}
+
+// wakingStore answers no call before it is awake.
+type wakingStore struct {
+	backup.Store
+	awake time.Time
+}
+
+func (c wakingStore) now() distantStore { return distantStore{c.Store, time.Until(c.awake)} }
+
+func (c wakingStore) Put(ctx context.Context, name string, r io.Reader) error {
+	return c.now().Put(ctx, name, r)
+}
+
+func (c wakingStore) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	return c.now().Open(ctx, name)
+}
+
+func (c wakingStore) List(ctx context.Context) ([]string, error) { return c.now().List(ctx) }
 
 func TestRestoreWaitsForAStoreThatAnswersLate(t *testing.T) {
 	t.Parallel()

@@ -27,15 +27,6 @@ func (w *watchedStore) noteReturn(ctx context.Context) {
 	}
 }
 
-func (w *watchedStore) hasAnswered() bool {
-	select {
-	case <-w.answered:
-		return true
-	default:
-		return false
-	}
-}
-
 func (w *watchedStore) Put(ctx context.Context, name string, r io.Reader) error {
 	defer w.noteReturn(ctx)
 	return w.store.Put(ctx, name, r)

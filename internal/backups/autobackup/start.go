@@ -2,7 +2,6 @@ package autobackup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -45,29 +44,31 @@ func (l *LifeCycle) startKeeper(starting context.Context) {
 	}
 }
 
-// firstAnswerLimit is how long a start waits for a backup if the store answers no call.
-const firstAnswerLimit = 5 * time.Second
+// firstAnswerLimit is how long a start waits for the first answer of the store. That suffices for a disk that spins up, or
+// for name servers and connections that time out one after the other. It never grows, because the store may be dead.
+const firstAnswerLimit = 45 * time.Second
 
-// awaitFirstRound holds up a start until done is closed. It gives up early on a store that does not answer. More time
-// would not help then. So it cancels the context of the wait, because a canceled wait does not lengthen the wait of the
-// next start.
+// awaitFirstRound holds up a start until done is closed. It waits for the store's first answer before the patience for the
+// backup begins, so that a dead store does not lengthen the wait of the next start.
 func (l *LifeCycle) awaitFirstRound(starting context.Context, done <-chan struct{}) {
-	ctx, giveUp := context.WithCancelCause(starting)
-	defer giveUp(nil)
-	check := time.AfterFunc(firstAnswerLimit, func() {
-		if !l.store.hasAnswered() {
-			giveUp(errNoAnswer)
-		}
-	})
-	defer check.Stop()
-	l.node.Notes().Await(ctx, duties.Backup, done, l.node.Logger)
-	if errors.Is(context.Cause(ctx), errNoAnswer) {
-		l.node.Logger.Warn("chronos: the store of backups does not answer; starting without waiting for the backup", "duration", firstAnswerLimit,
+	waiting, cancel := duties.HalfOf(starting)
+	defer cancel()
+	began := time.Now()
+	select {
+	case <-done:
+		return
+	case <-l.store.answered:
+		l.node.Notes().AwaitWithin(waiting, duties.Backup, done, l.node.Logger)
+		return
+	case <-waiting.Done():
+	case <-time.After(firstAnswerLimit):
+	}
+	if starting.Err() == nil {
+		l.node.Logger.Warn("chronos: the store of backups does not answer; starting without waiting for the backup",
+			"duration", time.Since(began).Round(time.Millisecond),
 			"advice", "check the backup store and the network to it; if the store is only slow, let one process run until it has written a backup")
 	}
 }
-
-var errNoAnswer = errors.New("the store has answered no call")
 
 // whatToRestore says which backup a new scheduler loads, and how long it waits for the lock.
 func (l *LifeCycle) whatToRestore() restore.Start {

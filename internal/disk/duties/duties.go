@@ -2,6 +2,7 @@ package duties
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 )
@@ -56,22 +57,36 @@ func (b *Notebook) Done(d Duty) {
 	b.Edit(func(n *Notes) { n.Duties[d] = progress{DoneAt: time.Now()} })
 }
 
-// Await holds up a start until a duty closes done. It leaves the start half of the time until its deadline.
+// HalfOf returns the context for all waits of a start for one duty. It leaves the start half of the time until its deadline.
+func HalfOf(starting context.Context) (waiting context.Context, cancel context.CancelFunc) {
+	if deadline, ok := starting.Deadline(); ok {
+		return context.WithTimeout(starting, time.Until(deadline)/2)
+	}
+	return context.WithCancel(starting)
+}
+
+// Await holds up a start until a duty closes done, within HalfOf its time.
 func (b *Notebook) Await(starting context.Context, d Duty, done <-chan struct{}, log *slog.Logger) {
+	waiting, cancel := HalfOf(starting)
+	defer cancel()
+	b.AwaitWithin(waiting, d, done, log)
+}
+
+// AwaitWithin is Await for a caller that has its context from HalfOf.
+func (b *Notebook) AwaitWithin(waiting context.Context, d Duty, done <-chan struct{}, log *slog.Logger) {
 	var limit time.Duration
 	b.Edit(func(n *Notes) { limit = patience << min(max(n.Duties[d].InVain, 0), doublingsMax) })
-	whole := limit
-	if deadline, ok := starting.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/2)
-	}
+	began := time.Now()
 	select {
 	case <-done:
-	case <-starting.Done():
-	case <-time.After(limit):
-		if limit == whole {
-			b.Edit(func(n *Notes) { n.Duties[d].InVain++ })
+		return
+	case <-waiting.Done():
+		if errors.Is(waiting.Err(), context.Canceled) {
+			return
 		}
-		log.Warn("chronos: processes keep ending before their periodic work is done; going on in the background", "duty", d.String(),
-			"duration", limit.Round(time.Millisecond), "advice", "let one process run for longer, or give NewContext more time")
+	case <-time.After(limit):
+		b.Edit(func(n *Notes) { n.Duties[d].InVain++ })
 	}
+	log.Warn("chronos: processes keep ending before their periodic work is done; going on in the background", "duty", d.String(),
+		"duration", time.Since(began).Round(time.Millisecond), "advice", "let one process run for longer, or give NewContext more time")
 }
