@@ -89,6 +89,61 @@ func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
 	}
 }
 
+// A long item may have passed the broken stage before the outage. So its success speaks only for the time of its start.
+func TestLongSuccessHidesNoOutage(t *testing.T) {
+	// outage lets the items of ann fail from -4 minutes on. The last success of each case ends at the time 0.
+	outage := func(s *state) *jobState {
+		j := s.queue()
+		j.items(100, -10*minute).succeed(0)
+		j.item(-4 * minute).in("ann").fail(0)
+		j.items(10, minute).in("ann").fail(0)
+		return j
+	}
+	const found, alarm = "failing job ann", 16 * minute
+	for name, c := range map[string]stop{
+		"it began before the failures": {func(s *state) { outage(s).item(-5 * minute).in("bob").succeed(5 * minute) }, found, alarm},
+		"it began after the first":     {func(s *state) { outage(s).item(-3 * minute).in("bob").succeed(3 * minute) }, found, noAlarm},
+		"it has slept":                 {func(s *state) { outage(s).item(-5*minute).in("bob").sleep(0, 5*minute).succeed(0) }, found, alarm},
+		"its retry began after the first": {func(s *state) {
+			outage(s).item(-5*minute).in("bob").retry(1, 5*minute).succeed(0)
+		}, found, noAlarm},
+		"the first failure is retried across its end": {func(s *state) {
+			j := s.queue()
+			j.items(100, -10*minute).succeed(0)
+			j.item(-5 * minute).in("bob").succeed(5 * minute)
+			j.item(-4*minute).in("ann").retry(1, 4*minute).fail(0)
+			j.items(10, minute).in("ann").fail(0)
+		}, found, alarm},
+		"a short item has succeeded after the first": {func(s *state) {
+			j := outage(s)
+			j.item(-5 * minute).in("bob").succeed(5 * minute)
+			j.item(-3 * minute).in("bob").succeed(0)
+		}, found, noAlarm},
+		"a later item has succeeded before the first": {func(s *state) {
+			j := outage(s)
+			j.item(-6*minute).in("bob").sleep(0, 6*minute).succeed(0)
+			j.item(-5 * minute).in("bob").succeed(0)
+		}, found, alarm},
+		"an earlier item has waited until after the first": {func(s *state) {
+			j := outage(s)
+			j.item(-6 * minute).in("bob").after(6 * minute).succeed(0)
+			j.item(-5 * minute).in("bob").succeed(0)
+		}, found, noAlarm},
+		"it lies behind more items than a look reads": {func(s *state) {
+			j := outage(s)
+			j.item(-6 * minute).in("bob").succeed(6 * minute)
+			j.items(recordsWeighed, -5*minute).succeed(0)
+		}, found, alarm},
+		"so does an item that has waited": {func(s *state) {
+			j := outage(s)
+			j.item(-6 * minute).in("bob").after(6 * minute).succeed(0)
+			j.items(recordsWeighed, -5*minute).succeed(0)
+		}, found, noAlarm},
+	} {
+		rule(t, name, c.check)
+	}
+}
+
 func TestSchedulesOfAllGroupsFail(t *testing.T) {
 	build := func(s *state) (dead, other series) {
 		all := s.queue().customers(2)

@@ -108,15 +108,17 @@ type streak struct {
 
 func (l *look) streakOf(j *job) (s streak) {
 	lastSuccess := j.state.LastSuccess
+	var workedAt int64
 	if len(j.casualties) > 0 && j.kind.Counts[store.TallySleeping] > 0 { // the success of a workflow may be days away
 		l.newestExecutions(j, "", func(x *execution) bool {
 			if x.Sleeping {
 				lastSuccess = max(lastSuccess, store.NewestAttempt(x.Execution).GetEnded())
+				workedAt = max(workedAt, x.workBegan())
 			}
 			return true
 		})
 	}
-	l.findFailingGroups(j, lastSuccess)
+	j.failingGroups = failingGroups{lastSuccess: lastSuccess, workedAt: workedAt}
 	failures := j.failuresSince(lastSuccess)
 	schedules := countSchedules(failures)
 	// The reads for wasFailing are worthwhile only where its answer can change the verdict.

@@ -14,15 +14,16 @@ type look struct {
 	node   Node
 	now    int64
 
-	r            *store.Reader
-	err          error // of the first read that has failed; the rules take such a record for a missing one
-	cost         int   // see listBudget
-	costOfGroups int   // see hadFailedLast
-	missing      ledger.MissingFinder
-	kinds        map[uint32]*kind // empty while work is not counted by kind
-	kindsByName  map[string]*kind
-	jobs         map[string]*job
-	checked      map[string]bool // IDs of executions, which several lists may lead to
+	r               *store.Reader
+	err             error // of the first read that has failed; the rules take such a record for a missing one
+	cost            int   // see listBudget
+	costOfGroups    int   // see hadFailedLast
+	costOfSuccesses int   // of lastWorkedAt, for all jobs
+	missing         ledger.MissingFinder
+	kinds           map[uint32]*kind // empty while work is not counted by kind
+	kindsByName     map[string]*kind
+	jobs            map[string]*job
+	checked         map[string]bool // IDs of executions, which several lists may lead to
 
 	obligations   ledger.Obligations
 	keyHeldSince  map[string]int64 // by concurrency key: the start of its oldest attempt
