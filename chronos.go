@@ -473,7 +473,7 @@ func (s *Scheduler) closed() bool { return s.commits.Closed() }
 func (s *Scheduler) begin(ctx context.Context) error { return s.commits.Begin(ctx) }
 
 // Run runs jobs until ctx ends, and blocks until then. Call it after Func, Queue and Define: it stores their jobs, and
-// returns at once if one has a mistake.
+// returns at once if one has a mistake. While a cluster has no leader, Run waits for one.
 //
 // When ctx ends, Run drains: it starts no new attempts, and lets the running ones finish for Options.DrainTimeout. After
 // that it ends their contexts and requeues the unfinished executions: another node or the next Run repeats them at once,
@@ -511,16 +511,17 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	if declared := s.options.hooks.Declared; declared != nil {
 		declared()
 	}
-	err = s.runJobs(ctx, runCtx, starts, defining)
+	err = s.runJobs(runCtx, starts, defining)
 	s.backups.BeginDrain()
 	defining.end()
 	return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()), s.defined.mistakes())
 }
 
-// runJobs takes attempts until runCtx ends or the scheduler stops. ctx is that of Run.
-func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defining *definingRun) error {
-	if err := s.agent.Accept(runCtx); err != nil { // commits that this node takes attempts
-		if ctx.Err() != nil {
+// runJobs takes attempts until runCtx ends or the scheduler stops.
+func (s *Scheduler) runJobs(runCtx context.Context, starts *startRuns, defining *definingRun) error {
+	// Accept commits that this node takes attempts.
+	if err := commit.RetryWhileLeaderless(runCtx, func() error { return s.agent.Accept(runCtx) }); err != nil {
+		if runCtx.Err() != nil {
 			return nil // a stop during the start is not an error
 		}
 		return err
