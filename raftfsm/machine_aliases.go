@@ -84,6 +84,10 @@ func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool
 // NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
 const NoPreviousSuccess = machine.NoPreviousSuccess
 
+// WithAnotherAttempt returns a copy of an execution whose history ends with a further, empty attempt. It tells which of the
+// earlier attempts the next result leaves in the record.
+func WithAnotherAttempt(x *store.Execution) *store.Execution { return machine.WithAnotherAttempt(x) }
+
 // StandInSuccess returns the key to use as an execution's previous success when retention has removed the real one. That
 // is the key of the newest success, or "" if none applies.
 func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) string {
