@@ -57,7 +57,11 @@ func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 			return Permanent(fmt.Errorf("chronos: this handler runs only for one failure of job %s; to repeat a call, redrive it", job))
 		}
 		var failure ledger.Failure
+		var failed *store.Job
 		err := s.commits.View(func(r *store.Reader) (err error) {
+			if failed, err = r.Job(job); err != nil {
+				return err
+			}
 			failure, err = ledger.FailureBefore(r, job, own.ID)
 			return err
 		})
@@ -70,6 +74,7 @@ func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 		}
 		x := executionFrom(job, failure.Exec, failure.Record, s.now())
 		x.Payload = failure.Payload
+		x.Labels = labelsFrom(failed.GetDefinition().GetLabels())
 		x.Error = errorTextOf(x)
 		call := s.callingHandler(ctx)
 		call.actsOn = &x

@@ -47,11 +47,12 @@ type Middleware = Around
 
 // dispatchMiddleware adapts Options.Around and Options.OnFailure to the dispatcher.
 func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
-	all := s.options.Around
 	if s.options.OnFailure != nil {
-		all = append([]Around{s.reportFinalAttempt}, all...)
+		out = append(out, func(ctx context.Context, a *dispatch.Attempt, _ http.Header) (context.Context, func(dispatch.Result)) {
+			return ctx, func(res dispatch.Result) { s.reportIfFinal(a, res) }
+		})
 	}
-	for _, fn := range all {
+	for _, fn := range s.options.Around {
 		if fn == nil {
 			continue
 		}

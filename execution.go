@@ -55,16 +55,16 @@ type Execution struct {
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node
 
-	// LastAttempt reports whether the execution fails for good if this attempt fails. Only a handler and Around
-	// see it. Use it instead of comparing Attempt with Retry.MaxAttempts, which counts only the failures since the
-	// last Redrive or Sleep. An edit of Job.Retry applies from the next attempt on.
+	// LastAttempt reports whether the execution fails for good if this attempt fails. It is for a handler and Around,
+	// and reads leave it false. Use it instead of comparing Attempt with Retry.MaxAttempts, which counts only the failures
+	// since the last Redrive or Sleep. An edit of Job.Retry applies from the next attempt on.
 	//
 	// With Retry.MaxElapsed or Job.Expires, it is a prediction: it is set if the next delay would already end too late.
 	// RetryAfter with a shorter delay can still get a retry, and a slow attempt can be the last although
 	// LastAttempt is false.
 	LastAttempt bool
 
-	Payload         []byte // only in the Execution that a handler receives; for others, call Scheduler.Payload
+	Payload         []byte // only a handler and AfterFailure get it; elsewhere, call Scheduler.Payload
 	Output          []byte // of the last attempt, when the execution has ended or a stop interrupted the attempt
 	OutputTruncated bool   // it was longer than Options.MaxOutput, or the disk has needed its room
 	Error           string // of the newest attempt
@@ -74,11 +74,11 @@ type Execution struct {
 
 	CreatedAt time.Time // when it was committed
 	ReadyAt   time.Time // when its current or next attempt may start
-	EndedAt   time.Time // when its end was committed
+	EndedAt   time.Time // when its end was committed; OnFailure may run before that, and gets the end of the last attempt
 
-	// Attempts has the first attempt and the newest nine; attempts that ended in Sleep are left out first. Like Error, it
-	// is empty in the Execution that a handler receives. A handler has Attempt and LastAttempt, and can read its earlier
-	// attempts with Scheduler.Execution.
+	// Attempts has the first attempt and the newest nine; attempts that ended in Sleep are left out first. Like Error and
+	// Elided, it is empty in the Execution that a handler receives. A handler has Attempt and LastAttempt, and can read its
+	// earlier attempts with Scheduler.Execution.
 	Attempts []Attempt
 	Elided   int // how many attempts between those are left out
 
@@ -106,7 +106,7 @@ type Execution struct {
 	MaxAttempts int               // TriggerRequest.MaxAttempts; 0 if the job's value applies
 	Timeout     time.Duration     // TriggerRequest.Timeout; 0 if the job's value applies
 	Actor, Note string            // the caller (WithActor) and the note of an item or backfill
-	Labels      map[string]string // of the job; only in the Execution that a handler receives
+	Labels      map[string]string // of the job; only a handler, Around, OnFailure and AfterFailure get them
 
 	// CanceledBy is who has canceled or terminated it (WithActor), and RedrivenBy who has asked for its last redrive.
 	// A redrive empties CanceledBy. A handler sees neither.
@@ -283,10 +283,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
 		At: timeFrom(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
 		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy, Dismissed: x.Dismissed, DismissedBy: x.DismissedBy,
-		MaxAttempts: int(x.MaxAttempts), Timeout: time.Duration(x.Timeout),
-	}
-	if p := x.Progress; p != nil {
-		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}
+		MaxAttempts: int(x.MaxAttempts), Timeout: time.Duration(x.Timeout), Progress: progressFrom(x.Progress),
 	}
 	if out.Status == StatusRunning {
 		out.Waiting = WaitingNone
@@ -302,6 +299,11 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		})
 	}
 	return out
+}
+
+// progressFrom converts a stored report, which may be nil.
+func progressFrom(p *store.Progress) ProgressReport {
+	return ProgressReport{Done: p.GetDone(), Total: p.GetTotal(), At: timeFrom(p.GetAt())}
 }
 
 // startOf returns when an attempt began. No node has reported that for a lost or terminated attempt, so its record has the

@@ -78,12 +78,13 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 
 // executionOf returns the Execution that a handler receives, without the payload.
 func executionOf(a *dispatch.Attempt, node string) Execution {
-	attempts, timeout := agent.OwnLimitsOf(a)
+	facts := agent.FactsOf(a)
 	return Execution{
 		ID: a.ID, Job: a.Job, Generation: a.Generation, Version: a.Version, Due: a.Due, Origin: Origin(a.Origin),
-		Status: StatusRunning, Attempt: a.Number, FencingToken: a.Token, Node: node, Target: store.KeyTarget(a.ID),
+		Status: StatusRunning, Stage: StageRunning, Attempt: a.Number, FencingToken: a.Token, Node: node, Target: store.KeyTarget(a.ID),
 		ReadyAt: a.StartAt, Count: 1, At: a.At, Key: a.Key, Group: a.Group, Actor: a.Actor, Note: a.Note, Labels: a.Labels, Parents: a.Parents, HasCheckpoint: a.HasCheckpoint,
-		MaxAttempts: attempts, Timeout: timeout,
+		CreatedAt: facts.CreatedAt, HasPayload: facts.HasPayload, MaxAttempts: facts.MaxAttempts, Timeout: facts.Timeout,
+		Progress: progressFrom(facts.Progress), Output: bytes.Clone(facts.Output), OutputTruncated: facts.Truncated,
 	}
 }
 

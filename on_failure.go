@@ -1,31 +1,62 @@
 package chronos
 
 import (
+	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// reportFinalAttempt is the Around that tells Options.OnFailure of an execution that fails with an attempt. Only the
-// node of the attempt has the error itself.
-func (s *Scheduler) reportFinalAttempt(ctx context.Context, c Call) (context.Context, func(Attempt)) {
-	return ctx, func(last Attempt) {
-		if !last.Final {
-			return
-		}
-		x := c.Execution
-		x.Stage = StageFailed
-		x.Status = last.Status
-		x.Reason = last.Reason
-		x.Error = last.Error
-		if last.Reason == ReasonShutdown { // AtMostOnce does not repeat an attempt that a stop has canceled
-			x.Status = StatusLost
-		}
-		s.callOnFailure(x, last)
+// reportIfFinal tells Options.OnFailure of an execution that fails with an attempt. Only the node of the attempt has the
+// error itself. The result is not committed yet, so this predicts the record.
+func (s *Scheduler) reportIfFinal(a *dispatch.Attempt, res dispatch.Result) {
+	verdict := s.agent.Judge(res)
+	if !verdict.Final {
+		return
 	}
+	last := attemptOf(a, s.options.Node, res, verdict)
+	x := executionOf(a, s.options.Node)
+	x.LastAttempt = s.agent.IsLast(a)
+	x.Stage = StageFailed
+	x.Status = last.Status
+	x.Reason = last.Reason
+	x.Error = last.Error
+	if last.Reason == ReasonShutdown { // AtMostOnce does not repeat an attempt that a stop has canceled
+		x.Status = StatusLost
+	}
+	x.EndedAt = last.Ended
+	x.Output = bytes.Clone(res.Output)
+	x.OutputTruncated = res.Truncated
+	if p := s.agent.LastProgress(a); p != nil {
+		x.Progress = progressFrom(p)
+	}
+	s.addFromRecord(&x, last)
+	s.callOnFailure(x, last)
+}
+
+// addFromRecord gives x the fields that its assignment lacks, or that its last attempt may have changed.
+func (s *Scheduler) addFromRecord(x *Execution, last Attempt) {
+	last.Err, last.Final = nil, false // no record has them
+	x.Attempts = []Attempt{last}
+	job, exec, _ := store.SplitID(x.ID)
+	var record *store.Execution
+	_ = s.commits.View(func(r *store.Reader) (err error) { // the failure is reported in any case
+		record, err = r.Execution(job, exec)
+		return err
+	})
+	if record.GetToken() != x.FencingToken {
+		return
+	}
+	stored := executionFrom(job, exec, raftfsm.WithAnotherAttempt(record), s.now())
+	stored.Attempts[len(stored.Attempts)-1] = last
+	x.Attempts = stored.Attempts
+	x.Elided = stored.Elided
+	x.HasCheckpoint = stored.HasCheckpoint
+	x.RedrivenBy = stored.RedrivenBy
 }
 
 // reportUnseenFailure tells Options.OnFailure of an execution that has failed outside of an attempt.

@@ -103,6 +103,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x), mayRenew: store.MayRenewPayload(x),
 			redrivenUnder: x.RedrivenUnder, expiry: store.ExpiryOf(def, x), ownAttempts: x.MaxAttempts, ownTimeout: time.Duration(x.Timeout),
+			createdAt: x.CreatedAt, hasPayload: x.HasPayload, earlier: earlierOf(x),
 		},
 	}
 	if def.Webhook != nil {
@@ -120,12 +121,6 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 
 // TraceOf returns the trace context of the call that has triggered an attempt, nil if there is none.
 func TraceOf(at *dispatch.Attempt) *store.Trace { return at.Tag.(*attemptState).trace }
-
-// OwnLimitsOf returns the limits that the trigger of an attempt has set in place of the job's, each 0 if it has not.
-func OwnLimitsOf(at *dispatch.Attempt) (maxAttempts int, timeout time.Duration) {
-	state := at.Tag.(*attemptState)
-	return int(state.ownAttempts), state.ownTimeout
-}
 
 // startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
 // only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt

@@ -43,6 +43,11 @@ func (a *Agent) addProgressAndLog(finish *raftfsm.Finish, res dispatch.Result) {
 	finish.Progress = state.progress.takeLast(a.cfg.Now().UnixNano())
 }
 
+// LastProgress returns the newest progress of an attempt that has ended, nil if it has reported none.
+func (a *Agent) LastProgress(at *dispatch.Attempt) *store.Progress {
+	return at.Tag.(*attemptState).progress.takeLast(a.cfg.Now().UnixNano())
+}
+
 // takeLast returns the newest progress that the handler has reported, nil if none, to be sent with the
 // attempt's result. It also returns values that were sent before, because their commit may have failed.
 func (p *progress) takeLast(now int64) *store.Progress {

@@ -64,11 +64,15 @@ type attemptState struct {
 	mayRenew  bool                   // see store.MayRenewPayload
 	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
-	ownTimeout    time.Duration // see OwnLimitsOf
+	ownTimeout    time.Duration // see Facts
 	ownAttempts   int32
+	hasPayload    bool       // of its own
 	isBeyondEnd   bool       // see noteEnd
 	endedBy       contextEnd // see NoteSuccess; only the result of a success reads it
 	redrivenUnder uint64
+
+	createdAt int64
+	earlier   *Earlier // nil if earlier attempts have left nothing
 
 	judged  sync.Once
 	verdict Verdict
