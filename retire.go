@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/commit/roster"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -224,6 +226,7 @@ type retiredJob struct {
 // readRetired reads a retired job, and decides whether it can be removed or is stuck. If the job or one of its
 // groups is paused, the job stays as long as it has unfinished executions.
 func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
+	lacksOnlyHandler := false
 	err = s.view(func(r *store.Reader) (err error) {
 		if job.StoredJob, err = planner.ReadStoredJob(r, id); err != nil {
 			return err
@@ -261,12 +264,15 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		}
 		if hasWork {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
-			return nil
 		}
-		mayReturn, err := someNodeEndedBeforeRun(r)
-		job.removable = !mayReturn
-		return err
+		lacksOnlyHandler = !hasWork
+		return nil
 	})
+	if lacksOnlyHandler {
+		mayReturn, err := s.handlerMayReturn(id)
+		job.removable = !mayReturn
+		return job, err
+	}
 	return job, err
 }
 
@@ -280,11 +286,26 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 	return found, err
 }
 
-// someNodeEndedBeforeRun reports whether a node is down, and has not said in its last life which handlers it has.
-func someNodeEndedBeforeRun(r *store.Reader) (found bool, err error) {
-	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
-		found = node.Expired && len(node.Handlers) == 0
-		return !found, nil
+// handlerMayReturn reports whether a node is down that lists no handlers, but has had a job before. A start that ends before
+// Run leaves such a session. So does a member that only enqueues, which must not keep the job.
+func (s *Scheduler) handlerMayReturn(id string) (found bool, err error) {
+	sessions, err := s.agent.ReadSessions()
+	maps.DeleteFunc(sessions, func(_ string, node *store.Session) bool { return !node.Expired || len(node.Handlers) > 0 })
+	if err != nil || len(sessions) == 0 {
+		return false, err
+	}
+	isDown := func(node string) bool { return sessions[node] != nil }
+	rosters, err := s.rollout.readRosters()
+	if found = slices.ContainsFunc(rosters.RanWith(roster.NewEntry(id, nil)), isDown); found || err != nil {
+		return found, err
+	}
+	err = s.view(func(r *store.Reader) error { // the jobs of Declare are in no roster
+		read := 0
+		return r.ExecutionsReverse(id, "", func(_ string, x *store.Execution) (bool, error) {
+			found = slices.ContainsFunc(x.History, func(a *store.Attempt) bool { return isDown(a.Node) })
+			read++
+			return !found && read < ledger.PageSize, nil
+		})
 	})
 	return found, err
 }

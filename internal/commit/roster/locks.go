@@ -78,7 +78,7 @@ func (l Locks) read(r *store.Reader) (rosters []roster, sessions map[string]*sto
 func (l Locks) rosterOf(name string, lock *store.Held, sess *store.Session) roster {
 	revision, _, _ := strings.Cut(strings.TrimPrefix(name, l.prefix()), "/")
 	list, listed := parseList(lock.Holder)
-	o := roster{List: list, node: lock.Node, at: lock.At, lock: name, token: lock.Token, unlisted: !listed, handlers: sess.GetHandlers()}
+	o := roster{List: list, node: lock.Node, incarnation: lock.Incarnation, at: lock.At, lock: name, token: lock.Token, unlisted: !listed, handlers: sess.GetHandlers()}
 	o.revision, _ = strconv.ParseUint(revision, 10, 64)
 	if sess == nil || sess.Expired || sess.Incarnation != lock.Incarnation {
 		o.presence = down

@@ -35,8 +35,12 @@ type roster struct {
 	endedFor time.Duration
 	at       int64 // when it was published
 
-	lock  string // "" if it has none
-	token uint64
+	// awaitsRun is set if the node has started again since, and has ended before Run or may still reach it.
+	awaitsRun bool
+
+	incarnation uint64
+	lock        string // "" if it has none
+	token       uint64
 
 	// unlisted is set for a node that runs an older Chronos, or that calls Declare for the owner. It publishes no
 	// list, so its handlers are the only hint at its jobs.
@@ -69,6 +73,7 @@ func (w *Reader) Read(r *store.Reader, incarnation uint64, isMember func(node st
 	own := w.Locks.Roster(w.Revision, incarnation)
 	all := All{own: roster{node: w.Node, revision: w.Revision}}
 	for _, o := range rosters {
+		o.awaitsRun = isMember(o.node) && o.isFollowedByStart(sessions[o.node])
 		if o.lock == own {
 			all.own = o
 		} else {
@@ -76,6 +81,15 @@ func (w *Reader) Read(r *store.Reader, incarnation uint64, isMember func(node st
 		}
 	}
 	return all, nil
+}
+
+// isFollowedByStart reports whether o is the roster of a Run, and sess that of a later start, which lists no handlers and
+// has ended or only just begun. sess may be nil.
+func (o roster) isFollowedByStart(sess *store.Session) bool {
+	if o.Since == 0 || sess == nil || sess.Incarnation == o.incarnation || len(sess.Handlers) > 0 {
+		return false
+	}
+	return sess.Expired || time.Since(time.Unix(0, sess.At)).Abs() < restartTakes
 }
 
 // judgeEnded decides for each roster whose session has ended whether its node may be restarting, or is gone.

@@ -93,6 +93,16 @@ func (a All) MayReturnWithin(job Entry) (d time.Duration) {
 	return d
 }
 
+// RanWith returns the other nodes that have had a job in their code when they called Run.
+func (a All) RanWith(job Entry) (nodes []string) {
+	for _, o := range a.others {
+		if _, had := o.find(job); had && o.Since > 0 {
+			nodes = append(nodes, o.node)
+		}
+	}
+	return nodes
+}
+
 // SomeUnlisted reports whether a live node may declare jobs without a roster.
 func (a All) SomeUnlisted() bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool { return o.unlisted && o.presence == live })
@@ -120,7 +130,8 @@ func (a All) SomePublishedWithin(d time.Duration, now time.Time) bool {
 func (a All) Published() (list string, token uint64) { return a.own.String(), a.own.token }
 
 // Obsolete returns the commands that remove the rosters which no node needs any more. An earlier roster of this
-// node with the same entries goes at once, so that restarts do not pile them up.
+// node with the same entries goes at once, so that restarts do not pile them up. The roster of a node that has not reached
+// Run again stays, because nothing else tells which jobs that node may bring back.
 func (a All) Obsolete() (releases []*raftfsm.Release) {
 	for _, o := range a.others {
 		keep := keepEnded
@@ -128,7 +139,7 @@ func (a All) Obsolete() (releases []*raftfsm.Release) {
 			keep += replacementTakes
 		}
 		repeatsOwn := o.node == a.own.node && slices.Equal(o.Entries, a.own.Entries)
-		if o.presence == gone && (o.endedFor >= keep || repeatsOwn) {
+		if o.presence == gone && (repeatsOwn || (o.endedFor >= keep && !o.awaitsRun)) {
 			releases = append(releases, &raftfsm.Release{Name: o.lock, Token: o.token})
 		}
 	}

@@ -225,3 +225,37 @@ func TestEndedRostersAreRemoved(t *testing.T) {
 		}
 	})
 }
+
+func TestRosterStaysUntilItsNodeReachesRunAgain(t *testing.T) {
+	const earlier, later = 2, 3 // incarnations
+	for name, tc := range map[string]struct {
+		since     uint64
+		sess      *store.Session
+		startedAt time.Duration
+		isRemoved bool
+		stays     bool
+	}{
+		"it has ended before Run":  {since: 5, sess: &store.Session{Expired: true}, stays: true},
+		"it has just started":      {since: 5, sess: &store.Session{}, startedAt: time.Hour - restartTakes + 1, stays: true},
+		"it now only enqueues":     {since: 5, sess: &store.Session{}, startedAt: time.Hour - restartTakes},
+		"it has reached Run":       {since: 5, sess: &store.Session{Expired: true, Handlers: []string{"other"}}},
+		"it has only enqueued":     {sess: &store.Session{Expired: true}},
+		"it is no longer a member": {since: 5, sess: &store.Session{Expired: true}, isRemoved: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(c *cluster) {
+				c.publish("x", earlier, 2, listOf(tc.since, "job/theirs"))
+				tc.sess.Incarnation, tc.sess.Features, tc.sess.At = later, raftfsm.Level6, time.Now().Add(tc.startedAt).UnixNano()
+				c.session("x", tc.sess)
+				c.removed["x"] = tc.isRemoved
+				if nodes := c.read().RanWith(entry("job")); slices.Contains(nodes, "x") != (tc.since > 0) {
+					t.Errorf("the nodes that ran with the job are %v", nodes)
+				}
+				time.Sleep(time.Hour)
+				if obsolete := c.obsolete(); (len(obsolete) == 0) != tc.stays {
+					t.Errorf("the obsolete rosters are %v", obsolete)
+				}
+			})
+		})
+	}
+}
