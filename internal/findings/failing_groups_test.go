@@ -49,6 +49,11 @@ func TestGroupThatWasFailingProvesNoStop(t *testing.T) {
 			j.item(-hour).in("ann").fail(0)
 			j.items(recordsWeighed, -minute).in("ann").end(store.Status_STATUS_CANCELED, 0)
 		}, "failing job ann", alarm},
+		"an item that was being retried needs no such reads": {func(s *state) {
+			j := evening(s)
+			j.item(-hour).in("ann").retry(1, 2*hour).fail(0)
+			j.items(recordsWeighed, -minute).in("ann").end(store.Status_STATUS_CANCELED, 0)
+		}, "failing job ann", noAlarm},
 		"it had failed in an earlier job with that ID": {func(s *state) {
 			evening(s).item(-hour).in("ann").fail(0)[0].Generation = 0
 		}, "failing job ann", alarm},
