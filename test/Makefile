@@ -55,6 +55,13 @@ fulldisk: # a volume that fills up, and the cleanup on it
 fulldisk-ci:
 	$(MAKE) fulldisk FILLS=1
 
+ITEMS ?= 300000
+.PHONY: shortages shortages-ci
+shortages: # file descriptors come and go while ITEMS are enqueued
+	$(FAULTS) -run TestShortages -shortage-items $(ITEMS)
+shortages-ci:
+	$(MAKE) shortages ITEMS=60000
+
 .PHONY: compressed
 compressed: # those four campaigns, and the erasure from the files, in a build for which nearly every state is large enough to be compressed
 	GOFLAGS="$$GOFLAGS -tags=compress_early" $(MAKE) crash powercut bitrot fulldisk
