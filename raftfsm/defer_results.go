@@ -75,6 +75,7 @@ func (srv *rpcServer) answerDefer(body []byte) (code byte, answer []byte) {
 // deferAsLeader leaves a request for the next entry, and reports whether it could.
 func (n *Node) deferAsLeader(r *request) bool {
 	r.ctx = context.Background()
+	r.began = time.Now()
 	if n.proposer.whyRefused(r) != nil || !n.knowsWhatIsAwaited() {
 		return false
 	}

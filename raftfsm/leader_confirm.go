@@ -12,9 +12,9 @@ import (
 
 // ConfirmCurrent waits until this node has applied every change that any node acknowledged before the call,
 // and writes nothing to the log. It tries only once, and reports whether it has succeeded. It fails without
-// a leader, or if that runs an older release. A Barrier works then.
+// a leader, if that runs an older release, or while failed writes may still be applied. A Barrier works then.
 func (n *Node) ConfirmCurrent(ctx context.Context) bool {
-	if n.Err() != nil {
+	if n.Err() != nil || n.HasAbandonedWrites() {
 		return false
 	}
 	if n.cfg.Cluster == nil {
@@ -49,7 +49,7 @@ func (n *Node) stillLeads(ctx context.Context) bool {
 func (srv *rpcServer) answerApplied(ctx context.Context) (code byte, answer []byte) {
 	ctx, cancel := context.WithTimeout(ctx, srv.node.cfg.LeaderTimeout)
 	defer cancel()
-	if !srv.leads() || !srv.node.stillLeads(ctx) {
+	if !srv.leads() || srv.node.HasAbandonedWrites() || !srv.node.stillLeads(ctx) {
 		return replyTryAgain, nil
 	}
 	return replyDone, binary.BigEndian.AppendUint64(nil, srv.node.st.Index())

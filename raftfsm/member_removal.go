@@ -157,19 +157,30 @@ func (n *Node) acceptRemoval() error {
 // no leader, Remove tries again for Config.LeaderTimeout, unless ctx ends or the node closes. The error is ErrRefused
 // if the voters that would remain have no majority that answers.
 func (n *Node) Remove(ctx context.Context, node string) error {
+	var a *attempt
+	var mayBeRemoved bool
 	began := time.Now()
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
-		err := n.removeOnce(ctx, node)
-		if !errors.Is(err, ErrNoLeader) || time.Since(began) >= n.cfg.LeaderTimeout {
-			return err
+		a = a.next(func() bool { return ctx.Err() == nil })
+		err := n.removeOnce(ctx, a, node)
+		mayBeRemoved = mayBeRemoved || errors.Is(err, raft.ErrLeadershipLost)
+		if errors.Is(err, ErrNoLeader) && time.Since(began) < n.cfg.LeaderTimeout {
+			select {
+			case <-time.After(wait):
+				continue
+			case <-ctx.Done():
+				err = errors.Join(err, ctx.Err())
+			case <-n.closing:
+				err = ErrClosed
+			}
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return errors.Join(err, ctx.Err())
-		case <-n.closing:
-			return ErrClosed
+		if err == nil {
+			return nil
 		}
+		if mayBeRemoved {
+			err = uncertain(err)
+		}
+		return a.failAfterPermits(ctx, err)
 	}
 }
 
@@ -181,31 +192,36 @@ func (n *Node) barAndRemove(node string) error {
 	return n.removeLocked(node)
 }
 
-// removeOnce removes a member if this node leads, and asks the leader otherwise. A leader cannot
+// removeAsLeader removes a member, unless check fails when its turn has come. A leader cannot
 // remove itself: it transfers leadership and returns ErrNoLeader, so that the caller tries again.
-func (n *Node) removeOnce(ctx context.Context, node string) error {
-	if n.IsLeader() {
-		if node == n.id {
-			return errors.Join(ErrNoLeader, n.TransferLeadership())
+func (n *Node) removeAsLeader(ctx context.Context, node string, check func() error) error {
+	if node == n.id {
+		if err := check(); err != nil {
+			return err
 		}
-		return n.changeSeats(func() error {
-			// Check again with the lock, because another removal may have come first. Wait only briefly for silent
-			// voters, because all other changes of the members wait for the lock.
-			if n.HasVoteByMember()[node] {
-				if err := n.checkRemoval(ctx, node, n.askTimeout()); err != nil {
-					return err
-				}
+		return errors.Join(ErrNoLeader, n.TransferLeadership())
+	}
+	return n.changeSeats(func() error {
+		// Check again with the lock, because another removal may have come first. Wait only briefly for silent
+		// voters, because all other changes of the members wait for the lock.
+		if n.HasVoteByMember()[node] {
+			if err := n.checkRemoval(ctx, node, n.askTimeout()); err != nil {
+				return err
 			}
-			return n.barAndRemove(node)
-		})
+		}
+		if err := check(); err != nil {
+			return err
+		}
+		return n.barAndRemove(node)
+	})
+}
+
+// removeOnce removes a member if this node leads, and asks the leader otherwise.
+func (n *Node) removeOnce(ctx context.Context, a *attempt, node string) error {
+	if n.IsLeader() {
+		return n.removeAsLeader(ctx, node, ctx.Err)
 	}
-	_, leader := n.raft.LeaderWithID()
-	if leader == "" || string(leader) == n.id || n.commandClient == nil { // it may be elected, and not lead yet
-		return ErrNoLeader
-	}
-	ctx, cancel := n.untilLeaderChanges(ctx, leader)
-	defer cancel()
-	f, _, err := n.commandClient.Ask(ctx, string(leader), askRemove, []byte(node))
+	f, leader, err := n.askLeaderToWrite(ctx, a, link.Frame{Code: askRemove, Body: []byte(node)})
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 )
@@ -20,6 +22,22 @@ type request struct {
 	state        atomic.Int32
 	mayBeInLog   atomic.Bool // proposed at least once, with unknown outcome
 	done         chan answer
+	began        time.Time               // when it was queued or deferred
+	attempt      atomic.Pointer[attempt] // the newest attempt to forward it; nil if there was none
+	// cancelIfLate ends ctx if this leader may not propose the request any more. It is nil for this node's own.
+	cancelIfLate func()
+}
+
+// isWanted reports whether the caller still waits, on this node or on another.
+func (r *request) isWanted() bool {
+	if r.cancelIfLate != nil {
+		r.cancelIfLate()
+	}
+	return r.ctx.Err() == nil
+}
+
+func allWanted(batch []*request) bool {
+	return !slices.ContainsFunc(batch, func(r *request) bool { return !r.isWanted() })
 }
 
 type answer struct {
@@ -113,7 +131,7 @@ func (p *proposer) pack() ([]*request, bool) {
 
 // claim reserves the request for an entry. It returns false if the caller no longer waits.
 func (r *request) claim() bool {
-	if r.ctx.Err() != nil {
+	if !r.isWanted() {
 		r.state.CompareAndSwap(requestWaits, requestDropped)
 	}
 	return r.state.CompareAndSwap(requestWaits, requestTaken)
@@ -140,7 +158,7 @@ func (r *request) giveUp(cause error) ([]*Result, error) {
 func stillWanted(batch []*request) []*request {
 	kept := batch[:0]
 	for _, r := range batch {
-		if r.ctx.Err() == nil {
+		if r.isWanted() {
 			kept = append(kept, r)
 		}
 	}

@@ -24,6 +24,9 @@ import (
 // If Raft answers "leadership lost", or not at all, the entry may be applied or not. Then the
 // proposer proposes the same commands again. Those with an ID get their first answer, and those
 // without are idempotent.
+//
+// The commands of a call that has ended never follow those of a later call in the log: see
+// proposer_handover.go, and rpc_permit.go for those that another node commits.
 type proposer struct {
 	apply          func(data []byte, timeout time.Duration) raft.ApplyFuture
 	onRaftAnswer   func(error)  // called with Raft's answer to each entry; may be nil
@@ -37,7 +40,7 @@ type proposer struct {
 	leaderTimeout time.Duration        // without a leader
 	// forward lets the leader commit commands, if that is another node, and waits until they are
 	// applied here. It is nil if there are no other nodes.
-	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
+	forward func(ctx context.Context, a *attempt, body []byte) (results []*Result, index uint64, err error)
 
 	queue        chan *request
 	largeQueued  chan struct{} // one element for each large request in the queue
@@ -46,6 +49,9 @@ type proposer struct {
 	usingReserve chan struct{}         // one element for each worker that proposes on a full disk
 	leftOver     *request              // did not fit into the last entry; guarded by packing
 	diskFullErr  atomic.Pointer[error] // from the newest check; nil if there was free space
+
+	handovers handovers
+	outage    sharedOutage
 
 	closing       chan struct{} // no new requests
 	abort         chan struct{} // no more waiting
@@ -144,9 +150,19 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)
 	}
+	r.began = time.Now()
 	if err := p.enqueue(r); err != nil {
 		return nil, err
 	}
+	results, err := p.await(r)
+	if err != nil {
+		return nil, r.attempt.Load().failAfterPermits(r.ctx, err)
+	}
+	return results, nil // the attempt that has succeeded has ended the permits of the earlier ones
+}
+
+// await waits for the answer to a queued request.
+func (p *proposer) await(r *request) ([]*Result, error) {
 	select {
 	case a := <-r.done:
 		return a.results, a.err
@@ -276,7 +292,8 @@ func (p *proposer) commitBatches() {
 // commit proposes a batch, and passes the results to its callers. While there is no leader, or the
 // outcome is not known, it tries again. It ends when no caller waits any more.
 func (p *proposer) commit(batch []*request) {
-	var leaderlessSince time.Time
+	leaderless := p.outage.current()
+	batch = leaderless.refuseOverdue(batch, p.leaderTimeout)
 	for delay := retryMin; ; delay = min(2*delay, retryMax) {
 		batch = stillWanted(batch)
 		if len(batch) == 0 {
@@ -284,16 +301,18 @@ func (p *proposer) commit(batch []*request) {
 		}
 		var results []*Result
 		var err error
-		batch, results, err = p.proposeWhatFits(batch)
+		batch, results, err = p.proposeWhatFits(batch, leaderless)
 		if len(batch) == 0 {
 			return
 		}
-		if err == nil {
+		switch {
+		case err == nil:
+			p.outage.report(outage{})
 			deliver(batch, results)
 			return
-		}
-		switch {
-		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		case errors.Is(err, errWithdrawn), errors.Is(err, raft.ErrEnqueueTimeout):
+			continue // the entry is not in the log, and that says nothing about the leader
+		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, errLate):
 			// The entry is certainly not in the log.
 		case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, errNoAnswer):
 			markUncertain(batch) // a retry is safe: a repeated command has no second effect
@@ -301,14 +320,16 @@ func (p *proposer) commit(batch []*request) {
 			refuse(batch, err)
 			return
 		}
-		if errors.Is(err, errNoAnswer) {
-			leaderlessSince = time.Time{} // there is a leader, only a slow one
-		} else if leaderlessSince.IsZero() {
-			leaderlessSince = time.Now()
-		} else if time.Since(leaderlessSince) >= p.leaderTimeout {
-			refuse(batch, fmt.Errorf("%w for %v: %w", ErrNoLeader, p.leaderTimeout, err))
+		leaderless = leaderless.continuedBy(err)
+		if errors.Is(err, errNoAnswer) || errors.Is(err, errLate) {
+			leaderless = outage{} // there is a leader, only a slow one
+		}
+		p.outage.report(leaderless)
+		batch = leaderless.refuseOverdue(batch, p.leaderTimeout)
+		if len(batch) == 0 {
 			return
-		} else if time.Since(leaderlessSince) >= leaderlessClose && p.isClosing() {
+		}
+		if p.isClosing() && !leaderless.since.IsZero() && time.Since(leaderless.since) >= leaderlessClose {
 			refuse(batch, ErrClosed)
 			return
 		}
@@ -323,7 +344,7 @@ func (p *proposer) commit(batch []*request) {
 
 // proposeWhatFits proposes a batch once. On a full disk, it refuses the requests that must wait, and
 // proposes only the rest.
-func (p *proposer) proposeWhatFits(batch []*request) (proposed []*request, results []*Result, err error) {
+func (p *proposer) proposeWhatFits(batch []*request, leaderless outage) (proposed []*request, results []*Result, err error) {
 	full := p.checkSpace()
 	if full != nil {
 		p.usingReserve <- struct{}{}
@@ -333,13 +354,13 @@ func (p *proposer) proposeWhatFits(batch []*request) (proposed []*request, resul
 			return nil, nil, nil
 		}
 	}
-	results, err = p.proposeOnce(batch, full != nil)
+	results, err = p.proposeOnce(batch, leaderless, full != nil)
 	return batch, results, err
 }
 
 // proposeOnce proposes a batch as one log entry, and returns its results. If this node does not lead, it
 // forwards the batch to the leader. The caller decides by the error whether to try again.
-func (p *proposer) proposeOnce(batch []*request, mayUseDiskReserve bool) ([]*Result, error) {
+func (p *proposer) proposeOnce(batch []*request, leaderless outage, mayUseDiskReserve bool) ([]*Result, error) {
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
@@ -350,9 +371,9 @@ func (p *proposer) proposeOnce(batch []*request, mayUseDiskReserve bool) ([]*Res
 		commandCount += r.commandCount
 	}
 	entry := command.Seal(bodies...) // joins them, with a version and a checksum
-	f, err := p.applyAndWait(entry, mayUseDiskReserve)
+	f, err := p.applyAndWait(newHandover(batch), entry, mayUseDiskReserve)
 	if errors.Is(err, raft.ErrNotLeader) && p.forward != nil {
-		return p.commitAtLeader(batch, bodies, commandCount, mayUseDiskReserve)
+		return p.commitAtLeader(nextAttempt(batch, leaderless), batch, bodies, commandCount, mayUseDiskReserve)
 	}
 	if err != nil {
 		return nil, p.unconfirmedBatchError(batch, err)
@@ -380,15 +401,26 @@ func (p *proposer) resultsOf(f raft.ApplyFuture, batch []*request, commandCount 
 	return nil, stoppedBy(cmp.Or(p.fsm.stopped(), applyErr))
 }
 
+// nextAttempt begins an attempt to forward a batch. A batch only shrinks, so its requests share all earlier attempts.
+func nextAttempt(batch []*request, leaderless outage) *attempt {
+	callers := slices.Clone(batch) // commit reuses batch
+	a := batch[0].attempt.Load().next(func() bool { return allWanted(callers) })
+	a.leaderlessSince = leaderless.sinceFor(batch[0])
+	for _, r := range batch {
+		r.attempt.Store(a)
+	}
+	return a
+}
+
 // commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch is
 // applied here, too. A full disk on this node ends the wait, unless the batch may use reserved space.
-func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, mayUseDiskReserve bool) ([]*Result, error) {
+func (p *proposer) commitAtLeader(a *attempt, batch []*request, bodies [][]byte, commandCount int, mayUseDiskReserve bool) ([]*Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout())
 	defer cancel()
 	diskFull := make(chan error, 1)
 	callers := slices.Clone(batch) // commit reuses batch
 	p.tasks.Go(func() { p.cancelIfFutile(ctx, cancel, callers, mayUseDiskReserve, diskFull) })
-	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
+	results, index, err := p.forward(ctx, a, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
 		case err := <-diskFull: // that is why forward was canceled
@@ -456,12 +488,16 @@ func (p *proposer) unconfirmedBatchError(batch []*request, err error) error {
 // applyAndWait passes an entry to Raft and waits for its answer. The wait has a limit, because Raft
 // forgets some entries (raft #498). On a full disk it ends early, unless the entry may use the space
 // that was set aside for the log.
-func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.ApplyFuture, error) {
+func (p *proposer) applyAndWait(h *handover, entry []byte, mayUseDiskReserve bool) (raft.ApplyFuture, error) {
+	defer h.isDropped.Store(true)
 	done := make(chan raft.ApplyFuture, 1)
 	p.pendingInRaft.Add(1)
 	p.raftCalls.Go(func() {
-		f := p.apply(entry, p.timeout())
-		_ = f.Error() // blocks until Raft answers
+		var f raft.ApplyFuture
+		if p.handovers.inOrder(h, func() { f = p.apply(entry, handoverMax) }) {
+			_ = f.Error() // blocks until Raft answers
+		}
+		p.handovers.end(h)
 		p.pendingInRaft.Add(-1)
 		done <- f
 	})
@@ -474,6 +510,9 @@ func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.Appl
 	for {
 		select {
 		case f := <-done:
+			if f == nil {
+				return nil, errWithdrawn
+			}
 			err := f.Error()
 			if p.onRaftAnswer != nil {
 				p.onRaftAnswer(err)

@@ -394,7 +394,7 @@ func TestProposerFullDisk(t *testing.T) {
 // are told within moments: those whose entry is under way that it may still be applied,
 // those in the queue and those that come later that it will not be.
 func TestProposerFullDiskUnderLoad(t *testing.T) {
-	stuck := func(ctx context.Context, _ []byte) ([]*Result, uint64, error) {
+	stuck := func(ctx context.Context, _ *attempt, _ []byte) ([]*Result, uint64, error) {
 		<-ctx.Done()
 		return nil, 0, ctx.Err()
 	}
@@ -509,7 +509,7 @@ func TestProposerFullLeader(t *testing.T) {
 		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return raft.ErrNotLeader, true }}
 		asked := 0
 		p := startProposer(f, func(p *proposer) {
-			p.forward = func(context.Context, []byte) ([]*Result, uint64, error) {
+			p.forward = func(context.Context, *attempt, []byte) ([]*Result, uint64, error) {
 				asked++
 				return nil, 0, fmt.Errorf("%w: on the leader", store.ErrDiskFull)
 			}

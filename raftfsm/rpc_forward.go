@@ -14,14 +14,11 @@ import (
 
 // forwardToLeader lets the leader, which is another node, commit encoded commands. It waits until this node
 // has applied them, too, so that callers can read their own writes.
-func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Result, index uint64, err error) {
-	_, leader := n.raft.LeaderWithID()
-	if leader == "" || string(leader) == n.id {
-		return nil, 0, raft.ErrNotLeader
+func (n *Node) forwardToLeader(ctx context.Context, a *attempt, body []byte) (results []*Result, index uint64, err error) {
+	reply, leader, err := n.askLeaderToWrite(ctx, a, link.Frame{Code: askCommands, Body: body})
+	if err == nil {
+		results, index, err = resultsIn(reply, string(leader))
 	}
-	asking, cancel := n.untilLeaderChanges(ctx, leader)
-	defer cancel()
-	results, index, err = commitOn(asking, n.commandClient, string(leader), body)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -77,16 +74,9 @@ func (n *Node) untilLeaderChanges(ctx context.Context, leader raft.ServerID) (co
 	return ctx, func() { cancel(nil) }
 }
 
-// commitOn asks the leader to commit commands, and returns their results. It returns Raft's errors, so that the
-// proposer treats forwarded and local entries alike.
-func commitOn(ctx context.Context, client *link.Client, node string, body []byte) (results []*Result, index uint64, err error) {
-	f, sent, err := client.Ask(ctx, node, askCommands, body)
-	if err != nil && sent {
-		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrLeadershipLost, err) // it may have committed them
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrNotLeader, err)
-	}
+// resultsIn returns the results in a leader's answer to askCommands. It returns Raft's errors, so that the proposer
+// treats forwarded and local entries alike.
+func resultsIn(f link.Frame, node string) (results []*Result, index uint64, err error) {
 	switch f.Code {
 	case replyDone:
 		return decodeResults(f.Body)

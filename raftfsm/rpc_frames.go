@@ -53,6 +53,13 @@ const (
 	askTakeVote                  // take the vote of the node that asks, which is a worker
 )
 
+// askPermitted has a permit, and askCommands, askRemove or askOnlyTime with its body. A leader answers with replyTimed.
+// Older releases refuse it, and get the question without a permit.
+const askPermitted byte = 80
+
+// askOnlyTime, within askPermitted, asks for nothing but the leader's time. Its permit extends an earlier one.
+const askOnlyTime byte = 0
+
 // Kinds of answers.
 const (
 	replyDone      byte = 1 + iota // committed; the results follow
@@ -61,6 +68,8 @@ const (
 	replyDiskFull                  // not committed: the leader's disk is full
 	replyRefused                   // not committed, and never will be: the text says why
 	replyStage                     // a stage follows
+	replyTimed                     // the leader's time and another answer follow
+	replyLate                      // within replyTimed: not done, because the permit has ended
 )
 
 // stageIn returns what an answer to askStage says: whether there is a cluster, and whether the node

@@ -35,9 +35,12 @@ type rpcServer struct {
 	tasks        sync.WaitGroup
 
 	comparing atomic.Bool // one comparison of checksums at a time
+	permits   *permitOffice
 }
 
-func newRPCServer(n *Node) *rpcServer { return &rpcServer{node: n, open: make(chan struct{})} }
+func newRPCServer(n *Node) *rpcServer {
+	return &rpcServer{node: n, open: make(chan struct{}), permits: newPermitOffice(n.cfg.Clock.own)}
+}
 
 // setStage sets what this node answers, until its log is open, to nodes that ask whether there is a
 // cluster already.
@@ -88,8 +91,13 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f link.Frame) (co
 	switch f.Code {
 	case askStage:
 		return replyStage, []byte{byte(srv.stageFor(ctx, from))}
-	case askCommands:
-		return srv.commit(ctx, f.Body)
+	case askPermitted:
+		return srv.answerPermitted(ctx, from, f.Body)
+	case askCommands, askLeave, askRemove: // without a permit
+		if !srv.leads() {
+			return replyTryAgain, nil
+		}
+		return srv.answerWrite(ctx, from, f, srv.whileLeading(srv.node.raft.CurrentTerm()))
 	case askDefer:
 		return srv.answerDefer(f.Body)
 	case askAwait:
@@ -116,8 +124,17 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f link.Frame) (co
 		return srv.answerRecovery(ctx, f)
 	case askTakeVote:
 		return srv.answerTakeVote(from)
+	}
+	return replyRefused, []byte("unknown question")
+}
+
+// answerWrite answers a question that changes something, on the leader. It changes nothing once check fails.
+func (srv *rpcServer) answerWrite(ctx context.Context, from string, f link.Frame, check func() error) (code byte, body []byte) {
+	switch f.Code {
+	case askCommands:
+		return srv.commit(ctx, f.Body, check)
 	case askLeave, askRemove:
-		return srv.changeMembers(from, f)
+		return srv.changeMembers(from, f, check)
 	}
 	return replyRefused, []byte("unknown question")
 }
@@ -169,11 +186,8 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	return stageNotMember
 }
 
-// changeMembers removes a member for a node that asks for it, if this node leads.
-func (srv *rpcServer) changeMembers(from string, f link.Frame) (code byte, answer []byte) {
-	if !srv.leads() {
-		return replyTryAgain, nil
-	}
+// changeMembers removes a member for a node that asks for it.
+func (srv *rpcServer) changeMembers(from string, f link.Frame, check func() error) (code byte, answer []byte) {
 	var err error
 	switch f.Code {
 	case askLeave: // the node has lost its disk, and wants to join again
@@ -182,11 +196,13 @@ func (srv *rpcServer) changeMembers(from string, f link.Frame) (code byte, answe
 		}
 		err = srv.node.changeSeats(func() error { return srv.node.barAndRemove(from) }) // its vote is lost already
 	case askRemove:
-		err = srv.node.removeOnce(context.Background(), string(f.Body))
+		err = srv.node.removeAsLeader(context.Background(), string(f.Body), check)
 	}
 	switch {
 	case errors.Is(err, ErrRefused):
 		return replyRefused, []byte(err.Error())
+	case errors.Is(err, errLate):
+		return replyLate, nil
 	case err != nil:
 		return replyTryAgain, []byte(err.Error())
 	}
@@ -229,18 +245,22 @@ func (srv *rpcServer) renewLease(ctx context.Context, from string, body []byte) 
 	return replyDone, answer
 }
 
-// commit commits the commands of another node, if this one leads. The answer has their results.
-func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answer []byte) {
-	if !srv.leads() {
-		return replyTryAgain, nil
-	}
+// commit commits the commands of another node. The answer has their results.
+func (srv *rpcServer) commit(ctx context.Context, body []byte, check func() error) (code byte, answer []byte) {
 	r, err := decodeCommands(body, srv.node.cfg.supportedLevel())
 	if err != nil {
 		return replyRefused, []byte(err.Error())
 	}
 	ctx, cancel := context.WithTimeout(ctx, srv.node.entryTimeout())
 	defer cancel()
+	ctx, withdraw := context.WithCancelCause(ctx)
+	defer withdraw(nil)
 	r.ctx = ctx
+	r.cancelIfLate = func() {
+		if err := check(); err != nil {
+			withdraw(err)
+		}
+	}
 	results, err := srv.node.proposer.submit(r)
 	switch {
 	case err == nil:
@@ -251,6 +271,8 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 		return replyUncertain, []byte(err.Error())
 	case errors.Is(err, ErrUncertain):
 		return replyUncertain, []byte(err.Error())
+	case errors.Is(err, errLate):
+		return replyLate, nil
 	case errors.Is(err, store.ErrDiskFull) && !(srv.node.DiskFull() && srv.node.othersHaveSpace()): // or another is about to lead
 		return replyDiskFull, []byte(err.Error())
 	}

@@ -67,9 +67,9 @@ func (l *Log) barrier(ctx context.Context, id []byte) error {
 }
 
 // CatchUp waits until this node has the changes that other nodes have acknowledged. Without a cluster, it
-// returns at once.
+// waits only for failed writes that may still be applied.
 func (l *Log) CatchUp(ctx context.Context) error {
-	if !l.Clustered {
+	if !l.Clustered && !l.Node().HasAbandonedWrites() {
 		return l.Begin(ctx)
 	}
 	return l.Sync(ctx)

@@ -94,6 +94,9 @@ func (c *clientConn) acquire(ctx context.Context, room chan<- struct{}) error {
 	}
 }
 
+// writeGrace is how long a write goes on after its caller has given up. Half a frame ends the connection.
+const writeGrace = 250 * time.Millisecond
+
 // send writes a question to the connection, and releases sending, which the caller has acquired.
 func (c *clientConn) send(ctx context.Context, f Frame) error {
 	defer func() { <-c.sending }()
@@ -102,7 +105,15 @@ func (c *clientConn) send(ctx context.Context, f Frame) error {
 		until = d
 	}
 	_ = c.conn.SetWriteDeadline(until)
+	shortened := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() { // a peer that reads nothing must not keep a caller that has given up
+		_ = c.conn.SetWriteDeadline(time.Now().Add(writeGrace))
+		close(shortened)
+	})
 	_, err := c.conn.Write(f.Encode())
+	if !stop() {
+		<-shortened // or the deadline could hit the next question
+	}
 	if err != nil {
 		c.closeAndFailAll() // half a frame may be sent
 	}
