@@ -92,7 +92,7 @@ type permitOffice struct {
 }
 
 func newPermitOffice(wallClock func() time.Time) *permitOffice {
-	return &permitOffice{wallClock: wallClock, readAt: time.Now(), wallThen: wallClock().Round(0), newest: map[uint64]permit{}}
+	return &permitOffice{wallClock: wallClock, readAt: time.Now(), newest: map[uint64]permit{}}
 }
 
 // stopwatch returns a time that never passes more slowly than real time. The monotonic clock stands still while the
