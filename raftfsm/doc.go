@@ -46,6 +46,8 @@
 // # Guarantees
 //
 //   - An acknowledged command is durable: it is in the log and in the state.
+//   - The commands of a call that has ended are never applied after those of a later call. If its context has
+//     ended it, that holds from 3 s after its end (rpc_permit.go, proposer_handover.go).
 //   - Entries, snapshots and settings have checksums, which every read verifies. The pages of
 //     raft.db are checked before Bolt maps them.
 //   - OpenNode never returns a node whose state lacks an acknowledged command, or is empty

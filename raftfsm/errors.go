@@ -27,7 +27,7 @@ var (
 	// ErrTooLarge means that a single command exceeds what one log entry may hold.
 	ErrTooLarge = errors.New("command too large")
 	// ErrUncertain accompanies another error if the command may have been applied, or may be later.
-	// Propose the command again with the same ID to get its result.
+	// It does not follow the commands of a later call. Propose it again with the same ID to get its result.
 	ErrUncertain = errors.New("the command may still be applied")
 	// ErrWrongNode means that the directory belongs to a node of another name.
 	ErrWrongNode = storage.ErrWrongNode
