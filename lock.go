@@ -12,6 +12,7 @@ import (
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Lock is a named lock that only one caller in the whole cluster can hold at a time. It also works without a
@@ -116,7 +117,7 @@ type acquired struct {
 }
 
 // acquireLock requests a lock. It repeats the request until it is certain whether the lock was
-// granted.
+// granted, or there is no leader.
 func (s *Scheduler) acquireLock(name string) acquired {
 	incarnation := s.agent.Incarnation()
 	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
@@ -125,7 +126,8 @@ func (s *Scheduler) acquireLock(name string) acquired {
 		return s.commits.Call("").Commit(context.Background(), commit.Fixed(commit.Need{}, cmd))
 	}
 	o, err := ask()
-	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !s.closed(); wait = min(2*wait, time.Second) {
+	mayBeGranted := errors.Is(err, ErrUncertain)
+	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !errors.Is(err, ErrNoLeader) && !s.closed(); wait = min(2*wait, time.Second) {
 		select {
 		case <-time.After(wait): // back off: the cause, such as a full disk, may last
 		case <-s.node.Stopped():
@@ -137,9 +139,38 @@ func (s *Scheduler) acquireLock(name string) acquired {
 	case o.Res.GetCode() == raftfsm.Code_CODE_BUSY:
 		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, o.Res.Text)}
 	case err != nil:
+		if mayBeGranted && o.Res == nil {
+			s.background.Go(func() { s.releaseIfGranted(request) })
+		}
 		return acquired{err: err}
 	}
 	return s.registerLock(name, o.Res.Token, incarnation)
+}
+
+// releaseIfGranted waits for a leader, and releases the lock of a failed request if the cluster has granted it. To
+// repeat the request instead could take the lock from a later call.
+func (s *Scheduler) releaseIfGranted(request *raftfsm.Acquire) {
+	for !s.closed() && s.agent.Incarnation() == request.Incarnation { // the end of a session frees its locks
+		var held *store.Held
+		err := s.commits.Sync(context.Background())
+		if err == nil {
+			err = s.view(func(r *store.Reader) (err error) {
+				held, err = r.Held(request.Name)
+				return err
+			})
+		}
+		if err == nil {
+			if held.GetHolder() == request.Holder {
+				(&Lock{name: request.Name, token: held.Token, incarnation: request.Incarnation, s: s}).releaseLost()
+			}
+			return
+		}
+		select {
+		case <-time.After(commit.LeaderPause):
+		case <-s.node.Stopped():
+			return
+		}
+	}
 }
 
 // registerLock records a lock that the cluster has granted, and returns it. The grant is tied to the node's

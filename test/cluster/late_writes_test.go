@@ -121,3 +121,32 @@ func TestFailedRemovalStaysUndone(t *testing.T) {
 		}
 	})
 }
+
+// The leader grants the lock, and its answer is held back. The lease is so long that it outlasts that.
+func TestFailedTryLockLeavesTheLockFree(t *testing.T) {
+	t.Parallel()
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) { o.Cluster.Lease = time.Minute }
+		return c
+	}, func(t *testing.T, c *rig.Cluster) {
+		leader, follower := c.Leader(), c.Follower()
+		if err := c.Nodes[follower].Sync(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.Net.Cut("addr-"+leader, "addr-"+follower)
+		began := time.Now()
+		if _, err := c.Nodes[follower].TryLock(t.Context(), "l"); !errors.Is(err, chronos.ErrNoLeader) || time.Since(began) > 6*time.Second {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+		time.Sleep(10 * time.Second)
+		if _, err := c.Nodes[leader].TryLock(t.Context(), "l"); !errors.Is(err, chronos.ErrConflict) {
+			t.Errorf("before the network heals: %v", err)
+		}
+		c.Net.Mend("addr-"+leader, "addr-"+follower)
+		time.Sleep(5 * time.Second)
+		if _, err := c.Nodes[leader].TryLock(t.Context(), "l"); err != nil {
+			t.Errorf("afterwards: %v", err)
+		}
+	})
+}
