@@ -131,6 +131,7 @@ func (c *child) carryOutOrders(in io.Reader, out io.Writer) error {
 			a := answer{N: o.N}
 			if err := c.carryOut(o, &a); err != nil {
 				a.Err = err.Error()
+				a.Uncertain = errors.Is(err, chronos.ErrUncertain)
 			}
 			text, _ := json.Marshal(a) // cannot fail: strings and numbers
 			mu.Lock()

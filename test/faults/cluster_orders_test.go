@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,9 @@ type order struct {
 	From int64    `json:",omitempty"`
 	To   int64    `json:",omitempty"`
 	Aim  trap.Aim `json:",omitzero"`
+
+	On       bool          `json:",omitempty"` // the state that opDescribe or opSetPause sets
+	Patience time.Duration `json:",omitempty"` // of the caller; 0 is orderLimit
 }
 
 // What a node can be told.
@@ -44,8 +48,11 @@ const (
 	opBackfill     = "backfill"
 	opRows         = "rows" // how many backfilled executions of a job have succeeded
 	opMemory       = "memory"
-	opDueBy        = "due by" // how many jobs have a next due time up to To
-	opTrap         = "trap"   // stop the state machine in the middle of a crowd
+	opDueBy        = "due by"    // how many jobs have a next due time up to To
+	opTrap         = "trap"      // stop the state machine in the middle of a crowd
+	opDescribe     = "describe"  // a job
+	opSetPause     = "set pause" // of a job
+	opSwitches     = "switches"  // of a job: how many of these two are on
 )
 
 type answer struct {
@@ -61,6 +68,8 @@ type answer struct {
 	Heap    uint64 `json:",omitempty"`
 	Level   int    `json:",omitempty"`
 
+	Uncertain bool `json:",omitempty"` // Err matches ErrUncertain
+
 	Census *trap.Census `json:",omitempty"`
 }
 
@@ -73,7 +82,7 @@ func (a answer) err() error {
 
 // carryOut does what one order of the test says, and adds the outcome to the answer.
 func (c *child) carryOut(o order, a *answer) error {
-	ctx, cancel := context.WithTimeout(chronos.WithActor(context.Background(), o.Seq), orderLimit)
+	ctx, cancel := context.WithTimeout(chronos.WithActor(context.Background(), o.Seq), cmp.Or(o.Patience, orderLimit))
 	defer cancel()
 	switch o.Op {
 	case opPut:
@@ -93,6 +102,8 @@ func (c *child) carryOut(o order, a *answer) error {
 	case opPause:
 		_, err := c.scheduler.PauseAll(ctx, nil, "settling")
 		return err
+	case opDescribe, opSetPause:
+		return c.setSwitch(ctx, o)
 	case opTrap:
 		patient, cancel := context.WithTimeout(context.Background(), crowdPatience)
 		defer cancel()
@@ -110,6 +121,8 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 		return c.status(a)
 	case opSync:
 		return c.scheduler.Sync(ctx)
+	case opSwitches:
+		return c.countSwitches(ctx, o.Job, a)
 	case opBehind:
 		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return btoi(behind(j)) })
 	case opDueBy:
