@@ -22,6 +22,7 @@
 //	TestCluster   -cluster-kills 3    kill -9 of one of three nodes, at random moments
 //	TestClusterFrozen  -cluster-freezes 1  SIGSTOP for about the lease; only on Linux
 //	TestClusterCut     -cluster-cuts 1     the network between them is cut, one way or both
+//	TestClusterLate    -cluster-late 2     the network delivers the requests of failed calls late
 //	TestClusterHistory -cluster-history 5000  a node joins, by a snapshot, while jobs are due; only on Linux
 //	TestClusterLoad    -cluster-load 5m    1,000 jobs a second, a kill every ten
 //	TestClusterLeaders -cluster-leaders 100  kills of leaders only
