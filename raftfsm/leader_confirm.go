@@ -31,6 +31,8 @@ func (n *Node) ConfirmCurrent(ctx context.Context) bool {
 	}
 	asking, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()
+	asking, cancel = context.WithTimeout(asking, n.askTimeout()) // the Barrier waits for a silent leader, too
+	defer cancel()
 	reply, _, err := n.controlClient.Ask(asking, string(leader), askApplied, nil)
 	if err != nil || reply.Code != replyDone || len(reply.Body) != 8 {
 		return false

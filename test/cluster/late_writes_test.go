@@ -80,11 +80,19 @@ func TestWritesOnCutOffNodeFailInTime(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer cut(c, node)()
+				write := func(i int) (err error) {
+					if i%10 == 5 { // it first asks the leader whether its state is current
+						_, err = c.Nodes[node].PutAll(t.Context(), []chronos.Job{{ID: "other", Handler: "h"}})
+					} else {
+						_, err = c.Nodes[node].Trigger(t.Context(), "mail", chronos.TriggerRequest{Payload: make([]byte, 200<<10)})
+					}
+					return err
+				}
 				var calls sync.WaitGroup
 				for i := range 40 {
 					calls.Go(func() {
 						began := time.Now()
-						_, err := c.Nodes[node].Trigger(t.Context(), "mail", chronos.TriggerRequest{Payload: make([]byte, 200<<10)})
+						err := write(i)
 						if took := time.Since(began); !errors.Is(err, chronos.ErrNoLeader) || took < 5*time.Second || took > 7*time.Second {
 							t.Errorf("call %d: %v after %v", i, err, took)
 						}
