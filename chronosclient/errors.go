@@ -25,6 +25,8 @@ var (
 	// ErrUnavailable means that the call gave up while the scheduler could not be reached, or could not work.
 	ErrUnavailable = errors.New("chronosclient: the scheduler is unavailable")
 	// ErrUncertain accompanies another error if the call may have taken effect, also in part, or may still do so.
+	// A node commits a request for at most 3 seconds after it sees the connection end. But it cannot tell for how long
+	// a network or proxy has kept a request, so one that arrives late can take effect after later calls.
 	// Your program can safely repeat a call of Trigger after this error only if the first call had a TriggerRequest.Key.
 	ErrUncertain = errors.New("chronosclient: the outcome is uncertain")
 )
