@@ -150,7 +150,7 @@ func (s *Scheduler) acquireLock(name string) acquired {
 // releaseIfGranted waits for a leader, and releases the lock of a failed request if the cluster has granted it. To
 // repeat the request instead could take the lock from a later call.
 func (s *Scheduler) releaseIfGranted(request *raftfsm.Acquire) {
-	for !s.closed() && s.agent.Incarnation() == request.Incarnation { // the end of a session frees its locks
+	for !s.closed() {
 		var held *store.Held
 		err := s.commits.Sync(context.Background())
 		if err == nil {
