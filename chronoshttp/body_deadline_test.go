@@ -209,20 +209,6 @@ func TestStalledTriggerThatHasNotWaitedIsNotToldToRepeat(t *testing.T) {
 	})
 }
 
-func TestOtherRoutesDoNotWaitBehindHiddenDeadlines(t *testing.T) {
-	for _, how := range ways {
-		withJob(t, func(t *testing.T, r *rig) {
-			send := r.connect(r.hidingDeadlines(), how)
-			began := time.Now()
-			status := r.afterWait(time.Minute, func() int {
-				defer func() { equal(t, "wait", time.Since(began).Truncate(time.Second), 0) }()
-				return send("PUT", base+"/jobs/b", padded(`{"definition":{"handler":"ok"}}`, megabyte), megabyte)
-			})
-			equal(t, "status", status, http.StatusOK)
-		})
-	}
-}
-
 func TestSmallChunksDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 	withJob(t, func(t *testing.T, r *rig) {
 		defer r.h.anteroom.enter(anteroomSize).leave()

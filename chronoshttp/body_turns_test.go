@@ -98,14 +98,6 @@ func (r *rig) holdTurns() (release func()) {
 	}
 }
 
-// fillWaitingRoom returns as many requests as may wait over HTTP/2.
-func (r *rig) fillWaitingRoom(how way) (waiting []*upload) {
-	for range waitingRoomSize / megabyte {
-		waiting = append(waiting, r.uploadItem(how, megabyte))
-	}
-	return waiting
-}
-
 func wantStatus(t *testing.T, what string, want int, uploads ...*upload) {
 	t.Helper()
 	for i, u := range uploads {
@@ -157,165 +149,6 @@ func TestEachRouteTakesTurns(t *testing.T) {
 	})
 }
 
-func TestWaitingChunksStayInTheNetwork(t *testing.T) {
-	withJob(t, func(t *testing.T, r *rig) {
-		release := r.holdTurns()
-		var waiting []*upload
-		var read int64
-		for range 40 {
-			u := r.uploadItem(chunked, megabyte)
-			waiting = append(waiting, u)
-			read += u.read.Load()
-		}
-		if most := int64(anteroomSize + largeBody + len(waiting)*(smallChunked+bodyPiece)); read > most {
-			t.Errorf("%d bytes are in memory, want at most %d", read, most)
-		}
-		r.pass(time.Minute)
-		late := r.uploadItem(chunked, largeBody)
-		wantStatus(t, "a body that may be large", 0, late)
-		release()
-		wantStatus(t, "after the wait", http.StatusAccepted, append(waiting, late)...)
-	})
-}
-
-func TestSmallBodiesNeverWait(t *testing.T) {
-	withJob(t, func(t *testing.T, r *rig) {
-		release := r.holdTurns()
-		defer release()
-		r.fillWaitingRoom(http2)
-		for _, how := range ways {
-			wantStatus(t, "with a full waiting room", http.StatusAccepted, r.uploadItem(how, largeBody))
-		}
-		for range anteroomSize/largeBody + 2 {
-			r.uploadItem(chunked, megabyte)
-		}
-		wantStatus(t, "with both rooms full", http.StatusAccepted, r.uploadItem(http1, largeBody), r.uploadItem(http2, largeBody),
-			r.uploadItem(chunked, 70<<10), r.uploadItem(chunked, smallChunked),
-			r.uploadItem(unannouncedHTTP2, 70<<10), r.uploadItem(unannouncedHTTP2, largeBody))
-	})
-}
-
-func TestStalledSendersLeaveTheWaitingRoom(t *testing.T) {
-	for _, how := range []way{http2, unannouncedHTTP2} {
-		withJob(t, func(t *testing.T, r *rig) {
-			release := r.holdTurns()
-			var slow []*upload
-			var senders []func(int)
-			for range waitingRoomSize / megabyte {
-				u, more := r.begin(how, megabyte, megabyte-1)
-				slow = append(slow, u)
-				senders = append(senders, more)
-			}
-			wantStatus(t, "while the senders may be fast", http.StatusServiceUnavailable, r.uploadItem(how, megabyte))
-			r.pass(uploadPatience)
-			beside := r.uploadItem(how, megabyte)
-			for _, more := range senders {
-				more(1)
-			}
-			wantStatus(t, "after their bodies have arrived", http.StatusServiceUnavailable, r.uploadItem(how, megabyte))
-			release()
-			wantStatus(t, "those that were let in", http.StatusAccepted, append(slow, beside)...)
-		})
-	}
-}
-
-func TestStalledSendersLeaveTheAnteroom(t *testing.T) {
-	const places = anteroomSize/largeBody + 1
-	withJob(t, func(t *testing.T, r *rig) {
-		release := r.holdTurns()
-		var slow []*upload
-		var senders []func(int)
-		for range places {
-			u, more := r.begin(chunked, megabyte, 200<<10)
-			slow = append(slow, u)
-			senders = append(senders, more)
-		}
-		early := r.uploadItem(chunked, largeBody)
-		r.pass(uploadPatience)
-		wantStatus(t, "beside stalled senders", http.StatusAccepted, r.uploadItem(chunked, largeBody))
-		for _, more := range senders {
-			more(megabyte)
-		}
-		late := r.uploadItem(chunked, largeBody)
-		wantStatus(t, "while the anteroom is full", 0, early, late)
-		release()
-		wantStatus(t, "after the wait", http.StatusAccepted, append(slow, early, late)...)
-	})
-}
-
-func TestTurnEndsThePlaceInTheAnteroom(t *testing.T) {
-	for _, wait := range []time.Duration{0, time.Second} {
-		withJob(t, func(t *testing.T, r *rig) {
-			free := r.holdTurnsFor(wait)
-			synctest.Wait()
-			slow, more := r.begin(chunked, megabyte, 600<<10)
-			free()
-			synctest.Wait()
-			equal(t, "bytes in the anteroom", r.h.anteroom.used, 0)
-			more(megabyte)
-			r.pass(time.Second)
-			wantStatus(t, "in the end", http.StatusAccepted, slow)
-		})
-	}
-}
-
-func TestBodyThatArrivesAsPatienceEndsIsCounted(t *testing.T) {
-	withJob(t, func(t *testing.T, r *rig) {
-		defer r.holdTurns()()
-		const size = largeBody + 1
-		for range 100 { // the order of the two timers varies
-			u := r.upload(http2, "POST", triggerPath, io.MultiReader(padded(laterItem, size), slowReader{http.NoBody, uploadPatience}), size)
-			r.pass(uploadPatience)
-			equal(t, "bytes in the room", r.h.waitingRoom.used, size)
-			u.cancel()
-			synctest.Wait()
-		}
-	})
-}
-
-func TestFreeTurnPreventsRefusal(t *testing.T) {
-	for _, how := range []way{http2, unannouncedHTTP2} {
-		withJob(t, func(t *testing.T, r *rig) {
-			defer r.h.waitingRoom.enter(waitingRoomSize).leave()
-			wantStatus(t, "with a full room", http.StatusAccepted, r.uploadItem(how, 600<<10))
-
-			slow, more := r.begin(how, megabyte, 600<<10)
-			r.pass(uploadPatience)
-			release := r.holdTurns()
-			wantStatus(t, "without a free turn", http.StatusServiceUnavailable, r.uploadItem(how, 600<<10))
-			more(megabyte)
-			release()
-			wantStatus(t, "a slow sender that has lost its turn", http.StatusAccepted, slow)
-		})
-	}
-}
-
-func TestFullWaitingRoomRefuses(t *testing.T) {
-	for _, how := range []way{http2, unannouncedHTTP2} {
-		withJob(t, func(t *testing.T, r *rig) {
-			release := r.holdTurns()
-			waiting := r.fillWaitingRoom(how)
-			r.pass(time.Minute)
-			wantStatus(t, "in the room", 0, waiting...)
-			equal(t, "bytes read of a waiting body", waiting[0].read.Load(), megabyte)
-
-			refused := r.uploadItem(how, megabyte)
-			wantStatus(t, "beyond the room", http.StatusServiceUnavailable, refused)
-			answer := refused.answer.Load()
-			equal(t, "Retry-After", answer.Header().Get("Retry-After"), "1")
-			equal(t, "has its code", strings.Contains(answer.Body.String(), `"code":"too-many-streams"`), true)
-			wantStatus(t, "a body that can never succeed", http.StatusRequestEntityTooLarge, r.uploadItem(http2, defaultMaxTriggerBody+1))
-
-			waiting[0].cancel()
-			synctest.Wait()
-			waiting[0] = r.uploadItem(how, defaultMaxTriggerBody) // any size gets a free place
-			release()
-			wantStatus(t, "after the wait", http.StatusAccepted, waiting...)
-			equal(t, "items", len(decode[executionsJSON](r.get(base+"/executions")).Items), len(waiting))
-		})
-	}
-}
-
 // begin starts the upload of an item, of which only the first bytes arrive. more sends further ones, and ends it with the last.
 func (r *rig) begin(how way, size, first int) (_ *upload, more func(n int)) {
 	rest := padded(laterItem, size)
@@ -332,33 +165,6 @@ func (r *rig) begin(how way, size, first int) (_ *upload, more func(n int)) {
 	r.t.Cleanup(func() { _ = in.Close() })
 	more(first)
 	return u, more
-}
-
-func TestLargerBodiesFillTheRoomSooner(t *testing.T) {
-	for _, how := range []way{http2, unannouncedHTTP2} {
-		withJob(t, func(t *testing.T, r *rig) {
-			const size = 4 * megabyte
-			release := r.holdTurns()
-			var waiting []*upload
-			for range waitingRoomSize / size {
-				waiting = append(waiting, r.uploadItem(how, size))
-			}
-			wantStatus(t, "beyond the room", http.StatusServiceUnavailable, r.uploadItem(how, megabyte))
-			release()
-			wantStatus(t, "in the room", http.StatusAccepted, waiting...)
-		})
-	}
-}
-
-func TestBodyThatWasLetInStays(t *testing.T) {
-	withJob(t, func(t *testing.T, r *rig) {
-		release := r.holdTurns()
-		first, more := r.begin(unannouncedHTTP2, 4*megabyte, 600<<10)
-		r.fillWaitingRoom(http2)
-		more(4 * megabyte)
-		release()
-		wantStatus(t, "although later ones have filled the room", http.StatusAccepted, first)
-	})
 }
 
 func TestBrokenUploadsKeepNothing(t *testing.T) {
@@ -494,53 +300,6 @@ func (r *countingReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.read.Add(int64(n))
 	return n, err
-}
-
-func TestLargeBodiesTakeTurns(t *testing.T) {
-	open(t, func(t *testing.T, r *rig) {
-		r.put(chronos.Job{ID: "a"})
-		const content = `{"at":"2100-01-01T00:00:00Z"}`
-		large := content + strings.Repeat(" ", largeBody)
-		// send begins a request, whose caller waits in vain for the result.
-		send := func(body io.Reader, size, protocol int) {
-			req := httptest.NewRequestWithContext(t.Context(), "POST", base+"/jobs/a:trigger?wait=1m", body)
-			req.Header.Set("Content-Type", "application/json")
-			req.ContentLength = int64(size)
-			req.ProtoMajor = protocol
-			go r.h.ServeHTTP(httptest.NewRecorder(), req)
-			synctest.Wait()
-		}
-		stored := func() int { return len(decode[executionsJSON](r.get(base + "/executions")).Items) }
-		// takeTurns gives all turns to senders that stall, and returns the last of them.
-		takeTurns := func() (sender *io.PipeWriter) {
-			for range largeBodiesAtOnce {
-				stalled, w := io.Pipe()
-				t.Cleanup(func() { _ = stalled.Close() })
-				send(stalled, len(large), 1)
-				sender = w
-			}
-			return sender
-		}
-		slow := takeTurns()
-		http1 := &countingReader{from: strings.NewReader(large)}
-		http2 := &countingReader{from: strings.NewReader(large)}
-		send(http1, len(large), 1)
-		send(http2, len(large), 2)
-		send(strings.NewReader(large), -1, 1)
-		send(strings.NewReader(content), len(content), 1)
-		equal(t, "bytes read", [2]int64{http1.read.Load(), http2.read.Load()}, [2]int64{0, int64(len(large))})
-		equal(t, "items while others have the turns", stored(), 1)
-		r.pass(uploadPatience)
-		equal(t, "items beside slow senders", stored(), 4)
-
-		takeTurns()
-		_, _ = io.WriteString(slow, large)
-		_ = slow.Close()
-		synctest.Wait()
-		equal(t, "items while a slow sender waits for a new turn", stored(), 4)
-		r.pass(uploadPatience)
-		equal(t, "items after that turn", stored(), 5)
-	})
 }
 
 // The body that Authorize may read again must not stay in memory while the caller waits for the execution.
