@@ -216,7 +216,7 @@ func TestSmallChunksDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 		began := time.Now()
 		status := r.afterWait(time.Minute, func() int {
 			defer func() { equal(t, "wait", time.Since(began).Truncate(time.Second), 0) }()
-			return send("POST", triggerPath, padded(laterItem, largeBody), largeBody)
+			return send("POST", triggerPath, padded(laterItem, 200<<10), 200<<10)
 		})
 		equal(t, "status", status, http.StatusAccepted)
 	})

@@ -268,7 +268,7 @@ func TestStreamsOfOneConnection(t *testing.T) {
 			}
 			synctest.Wait()
 			equal(t, "answers before the turns", [2]int64{accepted.Load(), refused.Load()}, [2]int64{0, streams - places})
-			equal(t, "a small request beside them", post(largeBody), http.StatusAccepted)
+			equal(t, "a small request beside them", post(100<<10), http.StatusAccepted)
 			release()
 			calls.Wait()
 			equal(t, "accepted", accepted.Load(), places)
