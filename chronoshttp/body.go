@@ -24,11 +24,6 @@ func (c *call) readBody(into any) error {
 	if err := c.receiveBody(); err != nil {
 		return err
 	}
-	return c.decodeBody(into)
-}
-
-// decodeBody checks and decodes c.body.
-func (c *call) decodeBody(into any) error {
 	body := c.body
 	if len(body) == 0 && c.route.empty {
 		return nil
@@ -40,7 +35,11 @@ func (c *call) decodeBody(into any) error {
 	if body, err = utf8Body(body, params["charset"]); err != nil {
 		return err
 	}
-	if err := checkBody(body, reflect.TypeOf(into), entriesMax(c.h.config.MaxBody)); err != nil {
+	entries, err := checkBody(body, reflect.TypeOf(into), entriesMax(c.h.config.MaxBody))
+	if err != nil {
+		return err
+	}
+	if err := c.enterTurn(int64(len(c.body))+entries*entryWeight, int64(len(c.body)+len(body))); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
@@ -98,6 +97,7 @@ type bodyCheck struct {
 	body       []byte
 	dec        *json.Decoder
 	entriesMax int
+	entries    int64 // of all lists and maps so far
 }
 
 // entriesMax returns how many objects a list in a body may have, and how many entries a map: 10,000 for each MiB
@@ -108,7 +108,7 @@ func entriesMax(maxBody int64) int {
 }
 
 // tooMany refuses a list or map with more than entriesMax entries.
-func (c bodyCheck) tooMany(path string) error {
+func (c *bodyCheck) tooMany(path string) error {
 	return problem{
 		Status: http.StatusRequestEntityTooLarge, Code: codeTooLarge,
 		Detail: fmt.Sprintf("%s may have %d entries; send fewer in each request", path, c.entriesMax),
@@ -117,7 +117,7 @@ func (c bodyCheck) tooMany(path string) error {
 
 // readToken reads the next token. It refuses an unpaired surrogate such as \ud800. encoding/json
 // silently decodes that to U+FFFD, so the token then has more of those than its source.
-func (c bodyCheck) readToken(path string) (json.Token, error) {
+func (c *bodyCheck) readToken(path string) (json.Token, error) {
 	from := c.dec.InputOffset()
 	token, err := c.dec.Token()
 	if text, _ := token.(string); strings.Contains(text, "\ufffd") {
@@ -129,17 +129,17 @@ func (c bodyCheck) readToken(path string) (json.Token, error) {
 	return token, err
 }
 
-// checkBody checks that a body is exactly one JSON value that fits type t.
-func checkBody(body []byte, t reflect.Type, entriesMax int) error {
+// checkBody checks that a body is exactly one JSON value that fits type t, and counts the entries of its lists and maps.
+func checkBody(body []byte, t reflect.Type, entriesMax int) (entries int64, err error) {
 	c := bodyCheck{body: body, entriesMax: entriesMax, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
 	if err := c.checkValue("", t); err != nil {
-		return bodyProblem(body, err)
+		return 0, bodyProblem(body, err)
 	}
 	if _, err := c.dec.Token(); !errors.Is(err, io.EOF) {
-		return invalid("body", "has something behind its JSON value")
+		return 0, invalid("body", "has something behind its JSON value")
 	}
-	return nil
+	return c.entries, nil
 }
 
 var (
@@ -151,7 +151,7 @@ var (
 
 // checkValue checks that the next JSON value, with all that is in it, can be decoded into type t.
 // null fits every type.
-func (c bodyCheck) checkValue(path string, t reflect.Type) error {
+func (c *bodyCheck) checkValue(path string, t reflect.Type) error {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -239,11 +239,12 @@ func kindOf(token json.Token) string {
 
 // checkList checks the items of a JSON list against the element type of t, and reads the closing
 // bracket.
-func (c bodyCheck) checkList(path string, t reflect.Type) error {
+func (c *bodyCheck) checkList(path string, t reflect.Type) error {
 	for i := 0; c.dec.More(); i++ {
 		if i == c.entriesMax && kindFor(t.Elem()) == "an object" {
 			return c.tooMany(path)
 		}
+		c.entries++
 		if err := c.checkValue(fmt.Sprintf("%s[%d]", path, i), t.Elem()); err != nil {
 			return err
 		}
@@ -254,7 +255,7 @@ func (c bodyCheck) checkList(path string, t reflect.Type) error {
 
 // checkObject checks the fields of a JSON object against t, and reads the closing brace. It refuses
 // names that occur twice and, if t is a struct, names that it lacks.
-func (c bodyCheck) checkObject(path string, t reflect.Type) error {
+func (c *bodyCheck) checkObject(path string, t reflect.Type) error {
 	seen := map[string]bool{}
 	for c.dec.More() {
 		if len(seen) == c.entriesMax {
@@ -276,6 +277,7 @@ func (c bodyCheck) checkObject(path string, t reflect.Type) error {
 			}
 		} else {
 			valueType = t.Elem()
+			c.entries++
 		}
 		if seen[name] {
 			return invalid(fieldPath, "appears twice; leave one of them out")

@@ -84,7 +84,7 @@ type timedReader struct {
 
 func (r *timedReader) Read(p []byte) (int, error) {
 	if r.left <= 0 {
-		r.left = bodyPiece
+		r.left = piece
 		_ = r.connection.SetReadDeadline(time.Now().Add(r.timeout)) // a closed connection fails the read, too
 	}
 	n, err := r.from.Read(p)

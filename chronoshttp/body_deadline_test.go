@@ -128,7 +128,7 @@ func TestStalledUploadEndsAfterItsWait(t *testing.T) {
 			send := r.connect(&http.Server{ReadTimeout: timeout, Handler: r.h}, http1)
 			began := time.Now()
 			status := r.afterWait(time.Hour, func() int {
-				return send("POST", triggerPath, io.MultiReader(padded("", bodyPiece), stalled), megabyte)
+				return send("POST", triggerPath, io.MultiReader(padded("", piece), stalled), megabyte)
 			})
 			equal(t, "status", status, http.StatusBadRequest)
 			equal(t, "time after the wait", time.Since(began).Truncate(time.Second)-time.Hour, want)
@@ -172,19 +172,22 @@ func (r *rig) hidingDeadlines() *http.Server {
 	})}
 }
 
-func TestTriggersWaitBehindHiddenDeadlines(t *testing.T) {
+func TestBodiesWaitBehindHiddenDeadlines(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		how  way
-		wait time.Duration
-		want int
+		name   string
+		how    way
+		parked int64
+		wait   time.Duration
+		want   int
 	}{
-		{"in chunks", chunked, time.Minute, http.StatusAccepted},
-		{"over HTTP/2", http2, time.Minute, http.StatusAccepted},
-		{"unread", http1, time.Second, http.StatusAccepted},
-		{"unread for too long", http1, time.Minute, http.StatusServiceUnavailable},
+		{"announced", http1, 0, time.Minute, http.StatusAccepted},
+		{"in chunks", chunked, 0, time.Minute, http.StatusAccepted},
+		{"over HTTP/2", http2, 0, time.Minute, http.StatusAccepted},
+		{"unread", http1, parkingSize, time.Second, http.StatusAccepted},
+		{"unread for too long", http1, parkingSize, time.Minute, http.StatusServiceUnavailable},
 	} {
 		withJob(t, func(t *testing.T, r *rig) {
+			defer r.park(c.parked, megabyte).release()
 			send := r.connect(r.hidingDeadlines(), c.how)
 			began := time.Now()
 			status := r.afterWait(c.wait, func() int {
@@ -203,7 +206,7 @@ func TestStalledTriggerThatHasNotWaitedIsNotToldToRepeat(t *testing.T) {
 		stalled, sender := io.Pipe()
 		defer sender.Close()
 		send := r.connect(r.hidingDeadlines(), http1)
-		status := send("POST", triggerPath, io.MultiReader(padded("", bodyPiece), stalled), megabyte)
+		status := send("POST", triggerPath, io.MultiReader(padded("", piece), stalled), megabyte)
 		equal(t, "status", status, http.StatusBadRequest)
 		r.pass(time.Second) // the server closes such a connection after a pause
 	})
@@ -211,7 +214,7 @@ func TestStalledTriggerThatHasNotWaitedIsNotToldToRepeat(t *testing.T) {
 
 func TestSmallChunksDoNotWaitBehindHiddenDeadlines(t *testing.T) {
 	withJob(t, func(t *testing.T, r *rig) {
-		defer r.h.anteroom.enter(anteroomSize).leave()
+		defer r.park(parkingSize, megabyte).release()
 		send := r.connect(r.hidingDeadlines(), chunked)
 		began := time.Now()
 		status := r.afterWait(time.Minute, func() int {
@@ -279,13 +282,11 @@ func TestWriteDeadlineReturnsAfterTheWait(t *testing.T) {
 // holdTurnsFor takes all turns for a time. wait returns when they are free.
 func (r *rig) holdTurnsFor(d time.Duration) (wait func()) {
 	var holders sync.WaitGroup
-	for range largeBodiesAtOnce {
-		r.h.largeBodies <- struct{}{}
-		holders.Go(func() {
-			time.Sleep(d)
-			<-r.h.largeBodies
-		})
-	}
+	free := r.takeTurns()
+	holders.Go(func() {
+		time.Sleep(d)
+		free()
+	})
 	return holders.Wait
 }
 

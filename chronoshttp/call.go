@@ -112,7 +112,7 @@ func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) ite
 // send answers with a value as JSON.
 func (c *call) send(v any) error {
 	b, err := json.Marshal(v)
-	c.releaseBody()
+	c.forgetBody()
 	if err := cmp.Or(c.failure, err); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (c *call) send(v any) error {
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(b)))
 	c.w.WriteHeader(c.route.status)
 	if c.r.Method != http.MethodHead {
-		_, _ = c.w.Write(b) // an error means that nobody listens any more
+		_, _ = countedWriter{c.w, c.claim}.Write(b) // an error means that nobody listens any more
 	}
 	return nil
 }

@@ -101,9 +101,7 @@ type Handler struct {
 	streams chan struct{} // a place for each stream
 
 	maxTriggerBody int64
-	largeBodies    chan struct{} // a place for each large body that has its turn
-	waitingRoom    room          // for large bodies that have come over HTTP/2
-	anteroom       room          // for chunked bodies, until they end or have their turn
+	budget         budget
 
 	warnedOfFlush sync.Once
 
@@ -120,9 +118,7 @@ func New(c Config) (*Handler, error) {
 	h := &Handler{
 		config: c, limits: defaultLimits, log: c.Logger, guard: http.NewCrossOriginProtection(),
 		origins: map[string]bool{}, streams: make(chan struct{}, c.MaxStreams),
-		maxTriggerBody: maxTriggerBody, largeBodies: make(chan struct{}, largeBodiesAtOnce),
-		waitingRoom: room{size: waitingRoomSize},
-		anteroom:    room{size: anteroomSize},
+		maxTriggerBody: maxTriggerBody,
 	}
 	for _, origin := range c.AllowedOrigins {
 		h.origins[origin] = true
@@ -216,7 +212,8 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	ctx = chronos.WithNote(ctx, call.param(paramNote.name))
 	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds = &call.bounds })
 	r.Body = http.MaxBytesReader(w, r.Body, call.maxBody())
-	defer call.releaseBody() // also after a panic
+	call.claim = &claim{budget: &h.budget}
+	defer call.claim.release() // also after a panic
 	err := rt.checkParams(&call)
 	if err == nil {
 		err = call.checkFilters()
@@ -230,9 +227,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	if err == nil {
 		err = rt.run(&call)
 	}
-	call.releaseBody()
+	call.forgetBody()
 	if err != nil {
-		h.fail(w, r, call.withEarlierEffect(cmp.Or(call.failure, err)))
+		h.fail(countedWriter{w, call.claim}, r, call.withEarlierEffect(cmp.Or(call.failure, err)))
 	} else if call.leftOut > 0 {
 		h.log.Debug("chronoshttp: left out jobs that Authorize refused", "path", r.URL.Path, "count", call.leftOut, "error", call.firstRefusal)
 	}

@@ -60,7 +60,7 @@ type call struct {
 	actor string
 
 	body           []byte        // once readBody has read it
-	endTurn        func()        // set once a large body has its turn
+	claim          *claim        // its part of the handler's memory
 	bounds         bridge.Bounds // the scope of ctx points to them
 	readable       ledger.Memo   // the recent results of canRead
 	payloadsHidden bool          // a search has left out a job that the caller may read, but not its payloads

@@ -76,7 +76,6 @@ func triggerJob(c *call) error {
 		return err
 	}
 	x, err := c.sched().Trigger(c.ctx, c.id, keepingResult(req, wait))
-	c.releaseBody()
 	if err != nil {
 		return err
 	}
@@ -113,7 +112,6 @@ func triggerAll(c *call) error {
 		requests[i] = keepingResult(req, wait)
 	}
 	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
-	c.releaseBody()
 	if err != nil {
 		return triggersProblem(err, stored)
 	}

@@ -86,12 +86,17 @@ func keepingResult(req chronos.TriggerRequest, wait time.Duration) chronos.Trigg
 	return req
 }
 
+// executionSize is about the memory of a chronos.Execution that has not run.
+const executionSize = 640
+
 // afterWait waits up to wait for executions to end, and returns their newest states. It returns no error, because the
 // triggers are stored, and an error would make the caller send them again.
 func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chronos.Execution {
 	if wait == 0 {
 		return stored
 	}
+	c.forgetBody()
+	c.claim.park(int64(len(stored)) * executionSize) // or else it waits in its turn
 	ctx, stop := c.beginWait(wait)
 	defer stop()
 	for i, x := range stored {
