@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -214,24 +213,15 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 }
 
 func marshalPayload[T any](payload T) ([]byte, error) {
-	data, err := json.Marshal(&payload) // a pointer finds all methods that encode
+	data, err := typedjson.Encode(&payload)
+	// Smaller payloads keep their escapes, because other bytes would count as an edit of a schedule.
 	if err == nil && len(data) > maxPayload {
-		data, err = marshalUnescaped(&payload)
+		data, err = typedjson.EncodeUnescaped(&payload)
 	}
 	if err != nil {
-		return nil, invalid("payload", "cannot be stored as JSON: %v", err)
+		return nil, invalid("payload", "%v", err)
 	}
 	return data, nil
-}
-
-// marshalUnescaped is json.Marshal without its six bytes for each '<', '>' and '&', which can triple an HTML document.
-// Smaller payloads keep these escapes, because other bytes would count as an edit of a schedule.
-func marshalUnescaped[T any](payload *T) ([]byte, error) {
-	var out bytes.Buffer
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(payload)
-	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), err
 }
 
 // Func and Define register a handler and add a job to one list. That list is declared when Run starts, after

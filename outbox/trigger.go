@@ -1,12 +1,10 @@
 package outbox
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"time"
@@ -88,12 +86,9 @@ func (j *TypedJob[T]) Trigger(ctx context.Context, tx Tx, payload T, req chronos
 	if req.Payload != nil {
 		return invalid("TriggerRequest.Payload", "must be nil: the typed payload takes its place")
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)                     // the escapes can triple an HTML document
-	if err := encoder.Encode(&payload); err != nil { // a pointer finds all methods that encode
-		return invalid("payload", "cannot be stored as JSON: %v", err)
+	var err error
+	if req.Payload, err = typedjson.EncodeUnescaped(&payload); err != nil {
+		return invalid("payload", "%v", err)
 	}
-	req.Payload = bytes.TrimSuffix(text.Bytes(), []byte("\n"))
 	return j.box.Trigger(ctx, tx, j.id, req)
 }

@@ -2,7 +2,6 @@ package steps
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"reflect"
 
@@ -75,9 +74,9 @@ func runStep[T any](ctx context.Context, r *Runner, name string, fn func(context
 // saveResult saves the result of a step, and returns its decoded copy.
 func saveResult[T any](r *Runner, name string, result T) (T, error) {
 	var none T
-	data, err := json.Marshal(&result) // a pointer finds all methods that encode
+	data, err := typedjson.Encode(&result)
 	if err != nil {
-		return none, r.mistake(name, "has run, but its result cannot be stored as JSON: %v", err)
+		return none, r.mistake(name, "has run, but its result %v", err)
 	}
 	if result, err = typedjson.Decode[T](data); err != nil {
 		return none, r.mistake(name, "has run, but the JSON of its result %v", err)

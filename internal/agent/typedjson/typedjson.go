@@ -7,26 +7,59 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 )
 
-// Decode decodes JSON into a T. It ignores unknown fields, because another release of the program may
-// have them. But it refuses an object in which all fields are unknown, because that object was meant for
-// another type. Its error continues a sentence: "is not a ...".
-func Decode[T any](data []byte) (value T, err error) {
+// Encode encodes a value. It takes a pointer, because that finds all methods that encode. Its error quotes no value,
+// and continues a sentence: "cannot be stored as JSON: ...".
+func Encode[T any](value *T) ([]byte, error) {
+	data, err := json.Marshal(value)
+	return data, encodingError(value, err)
+}
+
+// EncodeUnescaped is Encode without its six bytes for each '<', '>' and '&', which can triple an HTML document.
+func EncodeUnescaped[T any](value *T) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), encodingError(value, err)
+}
+
+func encodingError(value any, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &redactedError{"cannot be stored as JSON: " + whyUnencodable(reflect.ValueOf(value)), err}
+}
+
+// Unmarshal decodes JSON into a T, and no data into the zero T. Its error quotes no value, and continues a sentence:
+// "is not a ...".
+func Unmarshal[T any](data []byte) (value T, err error) {
 	if len(data) == 0 {
 		return value, nil
 	}
-	err = json.Unmarshal(data, &value)
-	if v := reflect.Indirect(reflect.ValueOf(&value).Elem()); err == nil && v.Kind() == reflect.Struct && v.NumField() > 0 && v.IsZero() {
-		err = checkSomeFieldIsKnown[T](data)
+	if err := json.Unmarshal(data, &value); err != nil {
+		return value, decodingError[T](whyUndecodable(data, reflect.TypeFor[T]()), err)
 	}
-	if err != nil {
-		err = fmt.Errorf("is not a %v: %w", reflect.TypeFor[T](), err)
+	return value, nil
+}
+
+// Decode is Unmarshal, which ignores unknown fields, because another release of the program may have them. But Decode
+// refuses an object in which all fields are unknown, because that object was meant for another type.
+func Decode[T any](data []byte) (value T, err error) {
+	value, err = Unmarshal[T](data)
+	if v := reflect.Indirect(reflect.ValueOf(&value).Elem()); err == nil && v.Kind() == reflect.Struct && v.NumField() > 0 && v.IsZero() {
+		if err := checkSomeFieldIsKnown[T](data); err != nil {
+			return value, decodingError[T]("the object has no field of that type", err)
+		}
 	}
 	return value, err
+}
+
+func decodingError[T any](why string, cause error) error {
+	return &redactedError{fmt.Sprintf("is not a %v: %s", reflect.TypeFor[T](), why), cause}
 }
 
 // checkSomeFieldIsKnown refuses a JSON object that has fields, but no field of T. It decodes the fields one by
@@ -34,9 +67,8 @@ func Decode[T any](data []byte) (value T, err error) {
 func checkSomeFieldIsKnown[T any](data []byte) (err error) {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(data, &fields) // what is no object has no fields
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		one, _ := json.Marshal(map[string]json.RawMessage{name: fields[name]})
-		strict := json.NewDecoder(bytes.NewReader(one))
+	for name, value := range fields {
+		strict := json.NewDecoder(bytes.NewReader(objectOf(name, value)))
 		strict.DisallowUnknownFields()
 		if err = strict.Decode(new(T)); err == nil {
 			break
@@ -47,17 +79,32 @@ func checkSomeFieldIsKnown[T any](data []byte) (err error) {
 
 // CheckType refuses a type whose values JSON would lose. Its error continues a sentence: "of type ...".
 func CheckType(t reflect.Type) error {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if p := reflect.PointerTo(t); p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
-		return nil
-	}
+	t = pointedTo(t)
 	switch kind := t.Kind(); {
+	case decodesItself(t):
 	case kind == reflect.Struct && t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported):
 		return fmt.Errorf("of type %v has no exported field, so JSON would store nothing of it", t)
 	case kind == reflect.Chan, kind == reflect.Func, kind == reflect.Complex64, kind == reflect.Complex128, kind == reflect.Interface && t.NumMethod() > 0:
 		return fmt.Errorf("of type %v cannot be read from JSON; use a struct with exported fields", t)
 	}
 	return nil
+}
+
+// pointedTo returns the type that a pointer type points to, and any other type as it is.
+func pointedTo(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
+// decodesItself reports whether encoding/json leaves the decoding of a type to a method.
+func decodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) || decodesFromStream(p)
+}
+
+// EncodesItself reports whether a type has a method that writes its JSON.
+func EncodesItself(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || encodesToStream(t)
 }
