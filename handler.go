@@ -3,7 +3,6 @@ package chronos
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/agent/steps"
+	"github.com/chronos-go/chronos/internal/agent/typedjson"
 	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
@@ -93,11 +93,9 @@ func executionOf(a *dispatch.Attempt, node string) Execution {
 // the job is AtMostOnce. If none can decode it, the execution fails without a retry.
 func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Handler {
 	return func(ctx context.Context, x Execution) error {
-		var payload T
-		if len(x.Payload) > 0 {
-			if err := json.Unmarshal(x.Payload, &payload); err != nil {
-				return Permanent(&undecodableError{error: fmt.Errorf("payload of %s is not a %T: %w", x.Job, payload, err)})
-			}
+		payload, err := typedjson.Unmarshal[T](x.Payload)
+		if err != nil {
+			return Permanent(&undecodableError{error: fmt.Errorf("payload of %s %w", x.Job, err)})
 		}
 		return fn(ctx, x, payload)
 	}
