@@ -8,6 +8,7 @@ import (
 	"slices"
 	"unicode"
 
+	"github.com/chronos-go/chronos/internal/agent/typedjson"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -15,7 +16,7 @@ import (
 const maxField = 1 << 10
 
 // wrappingPackages have unexported errors for which no handler can ask. Those of Chronos also steer the attempt.
-var wrappingPackages = []string{"errors", "fmt", module, module + "/dispatch", module + "/internal/errs", stepsPackage}
+var wrappingPackages = []string{"errors", "fmt", module, module + "/dispatch", module + "/internal/errs", module + "/internal/agent/typedjson", stepsPackage}
 
 const (
 	module       = "github.com/chronos-go/chronos"
@@ -42,7 +43,7 @@ func encode(original error, mayStore func(text string) bool) *store.ErrorValue {
 	if hidesAll {
 		v.Json = []byte("{}")
 	}
-	if _, choosesFields := original.(json.Marshaler); !choosesFields {
+	if !typedjson.EncodesItself(t) {
 		addressable := reflect.New(t)
 		addressable.Elem().Set(reflect.ValueOf(original))
 		v.Hidden = encodeFields(hiddenFields(addressable, hidesAll), mayStore)
@@ -149,7 +150,7 @@ func hiddenFields(v reflect.Value, hidesAll bool) map[string]reflect.Value {
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
 		pointer := reflect.NewAt(f.Type, v.Field(i).Addr().UnsafePointer()) // through it, an unexported field can be set
-		_, choosesFields := pointer.Interface().(json.Marshaler)
+		choosesFields := typedjson.EncodesItself(pointer.Type())
 		isHidden := hidesAll || !f.IsExported()
 		switch kind := f.Type.Kind(); {
 		case f.Tag.Get("json") == "-":
