@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"reflect"
 )
 
 // TypedJob enqueues items for a job whose payload is a T. [For] returns it.
@@ -74,9 +76,22 @@ func marshalPayload[T any](payload T) ([]byte, error) {
 		data, err = marshalUnescaped(&payload)
 	}
 	if err != nil {
-		return nil, invalid("payload", "cannot be stored as JSON: "+err.Error())
+		return nil, invalid("payload", "cannot be stored as JSON: "+withoutValues[T](err))
 	}
 	return data, nil
+}
+
+// withoutValues describes an error of encoding/json by types. Its own text may quote the payload, which logs must not get.
+func withoutValues[T any](err error) string {
+	t := reflect.TypeFor[T]()
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		t = e.Type
+	} else if e, ok := errors.AsType[*json.MarshalerError](err); ok {
+		t = e.Type
+	} else if e, ok := errors.AsType[*json.UnsupportedTypeError](err); ok {
+		t = e.Type
+	}
+	return fmt.Sprintf("a value of type %v fails with a %T", t, err)
 }
 
 // escapedMax is the size of the largest payload that every release takes.
