@@ -4,8 +4,26 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/spf13/cobra"
+
 	"github.com/chronos-go/chronos/raftfsm"
 )
+
+// versionCommand says the same as --version.
+func (c *command) versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "version", Short: "Show the version of this command",
+		Long:    `Show the version of this command, and the feature level that --dir can read.`,
+		Example: `  chronos version`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if c.json {
+				return c.printJSON(map[string]any{"version": cmd.Root().Version})
+			}
+			return c.say("chronos version %s", cmd.Root().Version)
+		},
+	}
+}
 
 // versionOf returns what --version says of a build; info is nil if the build has none. The feature level tells
 // which directories --dir can read.
