@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -238,7 +239,7 @@ func (s *Scheduler) BackfillStatus(ctx context.Context, job, keyOrID string) (Ba
 			return b, nil
 		}
 	}
-	return BackfillProgress{}, fmt.Errorf("%w: job %q has no backfill %q among its newest %d", ErrNotFound, job, keyOrID, len(all))
+	return BackfillProgress{}, fmt.Errorf("%w: job %q has no backfill %q among its newest %d", ErrNotFound, job, bridge.Shorten(keyOrID), len(all))
 }
 
 // CancelBackfillOptions has the options of CancelBackfill.

@@ -137,7 +137,7 @@ func (e *DeclareError) Error() string {
 			fmt.Fprintf(&b, "\n\tand %d more", len(e.Jobs)-i)
 			break
 		}
-		fmt.Fprintf(&b, "\n\tjob %d (%q): %v", job.Index, job.Job, job.Err)
+		fmt.Fprintf(&b, "\n\tjob %d (%.128q): %v", job.Index, job.Job, job.Err)
 	}
 	return b.String()
 }

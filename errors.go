@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -74,13 +75,15 @@ type FieldError struct {
 	Reason string // what is wrong, and what would be right
 }
 
-func (e *FieldError) Error() string { return "chronos: invalid " + e.Field + ": " + e.Reason }
+func (e *FieldError) Error() string {
+	return "chronos: invalid " + bridge.Shorten(e.Field) + ": " + bridge.Shorten(e.Reason)
+}
 
 // Is makes errors.Is(err, ErrInvalid) true.
 func (e *FieldError) Is(target error) bool { return target == ErrInvalid }
 
 func invalid(field, format string, args ...any) error {
-	return &FieldError{Field: field, Reason: fmt.Sprintf(format, args...)}
+	return &FieldError{Field: bridge.Shorten(field), Reason: bridge.Shorten(fmt.Sprintf(format, args...))}
 }
 
 // noJob is the error for a job that does not exist.
@@ -88,7 +91,7 @@ func noJob(id string) error { return fmt.Errorf("%w: job %q does not exist", Err
 
 // noExecution is the error for an execution that the ledger does not have.
 func noExecution(id string) error {
-	return fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, id)
+	return fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, bridge.Shorten(id))
 }
 
 // startError converts the error of a node that has failed to open. A wrong peers file or address becomes a

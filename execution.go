@@ -498,6 +498,9 @@ func splitExecution(id string) (job, exec string, err error) {
 	if !ok || checkID("id", job) != nil {
 		return "", "", invalid("id", "%q is not an execution ID", id)
 	}
+	if len(exec) > 4<<10 { // no ID is as long, and the state machine would quote it whole
+		return "", "", noExecution(id)
+	}
 	return job, exec, nil
 }
 

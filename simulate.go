@@ -172,13 +172,13 @@ func simulateWith(jobs []Job, from, to time.Time, past []Execution, addGroups fu
 	for i := range jobs {
 		j := &jobs[i]
 		if seen[j.ID] {
-			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, invalid("Job.ID", "is that of another job")))
+			errs = append(errs, fmt.Errorf("job %.128q: %w", j.ID, invalid("Job.ID", "is that of another job")))
 			continue
 		}
 		seen[j.ID] = true
 		one, err := j.simulated(pastDurations[j.ID], &schedules)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, err))
+			errs = append(errs, fmt.Errorf("job %.128q: %w", j.ID, err))
 			continue
 		}
 		one.GroupsUnknown = addGroups == nil

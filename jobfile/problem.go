@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // Problem is one thing that is wrong with a file, with what to do about it. It never contains a
@@ -23,14 +24,14 @@ func (p Problem) String() string {
 	if p.Line > 0 {
 		fmt.Fprintf(&b, "line %d: ", p.Line)
 	}
-	b.WriteString(p.Path)
+	b.WriteString(bridge.Shorten(p.Path))
 	if p.Job != "" {
-		fmt.Fprintf(&b, " (job %q)", p.Job)
+		fmt.Fprintf(&b, " (job %.128q)", p.Job)
 	}
 	if p.Path != "" || p.Job != "" {
 		b.WriteByte(' ')
 	}
-	return b.String() + p.Reason
+	return b.String() + bridge.Shorten(p.Reason)
 }
 
 // MaxProblems is how many problems an Error has at most. Reading stops there.

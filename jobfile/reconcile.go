@@ -122,7 +122,7 @@ func (r *reconciler) makePlan(ctx context.Context, jobs []chronos.Job) error {
 			job.Note = r.options.Note
 		}
 		if err := r.planJob(ctx, withOwnerLabel(job, r.Owner)); err != nil {
-			jobErrors = append(jobErrors, fmt.Errorf("job %q: %w", job.ID, err))
+			jobErrors = append(jobErrors, fmt.Errorf("job %.128q: %w", job.ID, err))
 		}
 	}
 	if err := errors.Join(jobErrors...); err != nil {
