@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // ErrUnauthenticated is what Config.Authorize returns if it does not know the caller. The
@@ -174,7 +175,8 @@ func (h *Handler) authorize(r *http.Request, a Access) (string, *problem) {
 // refusal converts an error of Config.Authorize to an answer, and logs it.
 func (h *Handler) refusal(r *http.Request, a Access, err error) problem {
 	if !a.Probe {
-		h.log.Info("chronoshttp: refused", "action", a.Action, "job", a.Job, "execution", a.Execution, "remote", r.RemoteAddr, "error", err)
+		h.log.Info("chronoshttp: refused", "action", a.Action, "job", bridge.Shorten(a.Job), "execution", bridge.Shorten(a.Execution),
+			"remote", r.RemoteAddr, "error", forLog(err))
 	}
 	if errors.Is(err, ErrUnauthenticated) {
 		return problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated, Detail: "say who you are", challenge: cmp.Or(h.config.Challenge, defaultChallenge)}

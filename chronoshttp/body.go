@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/jobfile"
 )
 
@@ -266,7 +267,7 @@ func (c *bodyCheck) checkObject(path string, t reflect.Type) error {
 			return err
 		}
 		name, _ := token.(string)
-		fieldPath := strings.TrimPrefix(path+"."+name, ".")
+		fieldPath := strings.TrimPrefix(path+"."+bridge.Shorten(name), ".") // each entry below it copies the path
 		var valueType reflect.Type
 		if t.Kind() == reflect.Struct {
 			name = strings.ToUpper(name) // encoding/json ignores the case of fields

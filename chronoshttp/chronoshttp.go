@@ -231,7 +231,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	if err != nil {
 		h.fail(countedWriter{w, call.claim}, r, call.withEarlierEffect(cmp.Or(call.failure, err)))
 	} else if call.leftOut > 0 {
-		h.log.Debug("chronoshttp: left out jobs that Authorize refused", "path", r.URL.Path, "count", call.leftOut, "error", call.firstRefusal)
+		h.log.Debug("chronoshttp: left out jobs that Authorize refused", "path", bridge.Shorten(r.URL.Path), "count", call.leftOut, "error", forLog(call.firstRefusal))
 	}
 }
 
@@ -243,10 +243,18 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := problemOf(err)
 	switch {
 	case p.isRoutine:
-		h.log.Debug("chronoshttp: asked the caller to repeat a request", "method", r.Method, "path", r.URL.Path, "error", err)
+		h.log.Debug("chronoshttp: asked the caller to repeat a request", "method", r.Method, "path", bridge.Shorten(r.URL.Path), "error", forLog(err))
 	case p.Status >= http.StatusInternalServerError && p.Code != codeNoStreaming: // that one is logged once
-		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err,
+		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", bridge.Shorten(r.URL.Path), "error", forLog(err),
 			"advice", "if this repeats, run chronos status against this node")
 	}
 	h.sendProblem(w, r, p)
+}
+
+// forLog shortens an error that quotes much of a request. Any other keeps its type, for the program's log handler.
+func forLog(err error) error {
+	if short := bridge.Shorten(err.Error()); short != err.Error() {
+		return errors.New(short)
+	}
+	return err
 }

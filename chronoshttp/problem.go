@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -190,6 +191,11 @@ func snakeCase(s string) string {
 func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem) {
 	p.Type = problemDocs + p.Code
 	p.Title = titles[p.Code]
+	p.Detail = bridge.Shorten(p.Detail)
+	p.Errors = slices.Clone(p.Errors) // a problem may be shared
+	for i, e := range p.Errors {
+		p.Errors[i] = fieldProblem{bridge.Shorten(e.Field), bridge.Shorten(e.Detail)}
+	}
 	header := w.Header()
 	header.Set("Content-Type", "application/problem+json")
 	header.Set("Cache-Control", "no-store")
