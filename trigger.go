@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -389,7 +390,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		}
 		part = part[:partLength(part, sharedBytes)]
 		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
-		out = s.appendTriggered(out, job, stored, c.Scope.Bounds != nil && c.Scope.Bounds.NoOutputs)
+		out = s.appendTriggered(out, job, stored, cmp.Or(c.Scope.Bounds, &bridge.Bounds{}))
 		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -451,33 +452,39 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 }
 
 // appendTriggered appends the executions of committed triggers. Like executionAfter, it cannot fail.
-func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []commit.Outcome, withoutOutputs bool) []Execution {
-	records := make([]*store.Execution, len(outcomes))
-	_ = s.view(func(r *store.Reader) (err error) { // without a record, the result says enough
-		for i := 0; i < len(outcomes) && err == nil; i++ {
-			if res := outcomes[i].Res; res != nil {
-				records[i], err = r.Execution(job, res.Execution)
-			}
-			if withoutOutputs && records[i] != nil {
-				records[i].Output = nil
-			}
+func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []commit.Outcome, bounds *bridge.Bounds) []Execution {
+	first := len(out)
+	out = append(out, make([]Execution, len(outcomes))...)
+	set := func(i int, x Execution) {
+		x.Duplicate = isDuplicate(outcomes[i])
+		if bounds.NoOutputs {
+			x.Output = nil
 		}
-		return err
-	})
+		out[first+i] = x
+		if bounds.Triggered != nil {
+			bounds.Triggered(&out[first+i])
+		}
+	}
 	now := s.now()
-	for i, o := range outcomes {
-		var x Execution
-		switch {
-		case o.Res == nil:
-			out = append(out, x)
-			continue
-		case records[i] == nil:
-			x = s.triggered(job, o)
-		default:
-			x = executionFrom(job, o.Res.Execution, records[i], now)
+	_ = s.view(func(r *store.Reader) error { // without a record, the result says enough
+		for i, o := range outcomes {
+			if o.Res == nil {
+				continue
+			}
+			record, err := r.Execution(job, o.Res.Execution)
+			if err != nil {
+				return err
+			}
+			if record != nil {
+				set(i, executionFrom(job, o.Res.Execution, record, now))
+			}
 		}
-		x.Duplicate = isDuplicate(o)
-		out = append(out, x)
+		return nil
+	})
+	for i, o := range outcomes {
+		if o.Res != nil && out[first+i].ID == "" {
+			set(i, s.triggered(job, o))
+		}
 	}
 	return out
 }

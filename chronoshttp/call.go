@@ -1,7 +1,6 @@
 package chronoshttp
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -112,9 +111,17 @@ func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) ite
 // send answers with a value as JSON.
 func (c *call) send(v any) error {
 	b, err := json.Marshal(v)
-	c.forgetBody()
-	if err := cmp.Or(c.failure, err); err != nil {
+	if err != nil {
 		return err
+	}
+	return c.sendJSON(b)
+}
+
+// sendJSON answers with encoded JSON.
+func (c *call) sendJSON(b []byte) error {
+	c.forgetBody()
+	if c.failure != nil {
+		return c.failure
 	}
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(b)))

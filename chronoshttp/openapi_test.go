@@ -115,7 +115,7 @@ func (b *builder) document() object {
 				"Times are RFC 3339, durations are text such as 1m30s. IDs of jobs and executions may contain slashes, written as they are or as %2F. " +
 				"If a part between slashes is empty, . or .., write each slash as ~, because clients and proxies clean such paths. " +
 				"The filters error, error_group, node, phase, replaced and awaits_retry have no index, so combine them with others. " +
-				"Bodies above 520 KiB wait for their turn. Mainly over HTTP/2, they may instead get 503 with the code too-many-streams; the request then had no effect, so send it again after Retry-After. " +
+				"In a crowd, requests with a body wait for their turn. Over HTTP/2, or if the upload stalls, they may instead get 503 with the code too-many-streams; the request then had no effect, so send it again after Retry-After. " +
 				"Fields and parameters of a request that are not named here are refused. Answers may have more fields in later versions. https://github.com/chronos-go/chronos/blob/main/docs/http.md tells more.",
 			"license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 		},

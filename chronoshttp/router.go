@@ -61,6 +61,7 @@ type call struct {
 
 	body           []byte        // once readBody has read it
 	claim          *claim        // its part of the handler's memory
+	history        int64         // bytes of attempts and errors that trimForList has kept
 	bounds         bridge.Bounds // the scope of ctx points to them
 	readable       ledger.Memo   // the recent results of canRead
 	payloadsHidden bool          // a search has left out a job that the caller may read, but not its payloads

@@ -88,11 +88,6 @@ type triggersJSON struct {
 	Triggers []triggerJSON `json:"triggers" doc:"they take effect in this order; at most 10,000 for each MiB of Config.MaxBody"`
 }
 
-// triggeredJSON is the answer to a request for many triggers.
-type triggeredJSON struct {
-	Executions []executionJSON `json:"executions" doc:"one for each trigger, in the same order"`
-}
-
 // triggerAll stores many triggers of a job.
 func triggerAll(c *call) error {
 	var body triggersJSON
@@ -111,15 +106,12 @@ func triggerAll(c *call) error {
 		}
 		requests[i] = keepingResult(req, wait)
 	}
+	c.bounds.Triggered = func(x any) { c.trimForList(x.(*chronos.Execution)) }
 	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
 	if err != nil {
 		return triggersProblem(err, stored)
 	}
-	out := triggeredJSON{Executions: make([]executionJSON, len(stored))}
-	for i, x := range c.afterWait(wait, stored...) {
-		out.Executions[i] = showExecution(x, false)
-	}
-	return c.send(out)
+	return c.sendTriggered(c.afterWait(wait, stored...))
 }
 
 // triggersProblem explains why a list of triggers has failed, and which of them are stored.

@@ -86,9 +86,6 @@ func keepingResult(req chronos.TriggerRequest, wait time.Duration) chronos.Trigg
 	return req
 }
 
-// executionSize is about the memory of a chronos.Execution that has not run.
-const executionSize = 640
-
 // afterWait waits up to wait for executions to end, and returns their newest states. It returns no error, because the
 // triggers are stored, and an error would make the caller send them again.
 func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chronos.Execution {
@@ -96,7 +93,7 @@ func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chro
 		return stored
 	}
 	c.forgetBody()
-	c.claim.park(int64(len(stored)) * executionSize) // or else it waits in its turn
+	c.claim.park(int64(len(stored))*executionSize + c.history) // or else it waits in its turn
 	ctx, stop := c.beginWait(wait)
 	defer stop()
 	for i, x := range stored {
@@ -109,8 +106,9 @@ func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chro
 		}
 		if err == nil {
 			now.Duplicate = x.Duplicate
-			if len(stored) > 1 { // a list shows no outputs
-				now.Output = nil
+			if len(stored) > 1 {
+				c.history -= historyOf(&x)
+				c.trimForList(&now)
 			}
 			stored[i] = now
 		}

@@ -123,6 +123,8 @@ type Bounds struct {
 	// FailuresCut if there are more.
 	Failures    int
 	FailuresCut bool
+	// Triggered gets each *chronos.Execution of TriggerAll as soon as it is read, and may remove what its caller does not need.
+	Triggered func(execution any)
 }
 
 // PassedEntries counts the entries of other jobs that the list of one job passes in the query index. They are the part of
