@@ -47,7 +47,7 @@ func whyUndecodable(data []byte, t reflect.Type) string {
 	if path != "" {
 		text += " into " + fieldOfType(path, at.t)
 	}
-	return text
+	return text + faultOf(at.t)
 }
 
 // A jsonPart is a JSON value, and the type that it is decoded into.
@@ -61,7 +61,7 @@ type jsonPart struct {
 func (p jsonPart) firstUndecodable() (step string, _ jsonPart) {
 	t := pointedTo(p.t)
 	fails := func(data []byte, t reflect.Type) bool { return json.Unmarshal(data, reflect.New(t).Interface()) != nil }
-	if decodesItself(t) {
+	if decodesItself(t) || faultOf(t) != "" {
 		return "", p
 	}
 	i := 0
@@ -124,10 +124,7 @@ descend:
 		}
 		break
 	}
-	if path == "" {
-		return fmt.Sprintf("cannot marshal a value of type %v", pointedTo(v.Type()))
-	}
-	return "cannot marshal " + fieldOfType(path, v.Type())
+	return "cannot marshal " + fieldOfType(path, v.Type()) + faultOf(v.Type())
 }
 
 // parts iterates over what encoding/json encodes of a value, each with the step of the path that leads there.
@@ -171,6 +168,19 @@ func nameOf(f reflect.StructField) string {
 	return cmp.Or(name, f.Name)
 }
 
+// faultOf returns why encoding/json refuses each value of a struct type, as for a tag, or else "".
+func faultOf(t reflect.Type) string {
+	if t = pointedTo(t); t.Kind() == reflect.Struct && !decodesItself(t) {
+		if err := json.Unmarshal([]byte("{}"), reflect.New(t).Interface()); err != nil {
+			return " (" + err.Error() + ")"
+		}
+	}
+	return ""
+}
+
 func fieldOfType(path string, t reflect.Type) string {
+	if path == "" {
+		return fmt.Sprintf("a value of type %v", pointedTo(t))
+	}
 	return fmt.Sprintf("field %s of type %v", strings.TrimPrefix(path, "."), pointedTo(t))
 }

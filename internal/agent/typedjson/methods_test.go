@@ -7,6 +7,7 @@ import (
 	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -40,5 +41,19 @@ func TestTypeWithStreamingMethods(t *testing.T) {
 	}
 	if !EncodesItself(reflect.TypeFor[money]()) || EncodesItself(reflect.TypeFor[lookalike]()) {
 		t.Error("MarshalJSONTo is not recognized")
+	}
+}
+
+// Go 1.27 refuses a tag that Go 1.26 has ignored. No value is to blame, and the error has to say what is.
+func TestErrorNamesAFaultOfTheType(t *testing.T) {
+	type photo struct {
+		Data []byte `json:"data,format:base64"`
+	}
+	_, ofEncoding := Encode(&[]photo{{[]byte("4711")}})
+	_, ofDecoding := Decode[[]photo]([]byte(`[{"data":"4711"}]`))
+	for _, err := range []error{ofEncoding, ofDecoding} {
+		if text := fmt.Sprint(err); !strings.Contains(text, "[0] of type typedjson.photo") || !strings.Contains(text, "`format` tag") {
+			t.Errorf("got %q", text)
+		}
 	}
 }
