@@ -250,11 +250,14 @@ linters:
           files: ["**/internal/agent/typedjson/**", "!$test"]
           allow:
             - bytes
+            - cmp
             - encoding
+            - errors
             - fmt
-            - maps
+            - iter
             - reflect
             - slices
+            - strings
         leader:
           list-mode: lax
           files: ["**/internal/agent/leader/**", "**/internal/findings/overdue/**", "**/internal/findings/logging/**", "!$test"]
