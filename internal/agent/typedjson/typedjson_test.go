@@ -32,6 +32,9 @@ func TestDecode(t *testing.T) {
 	if _, err := Decode[*order]([]byte(`{"other": 1}`)); err == nil {
 		t.Error("a pointer takes the object of another type")
 	}
+	if got, err := Decode[int]([]byte("0")); got != 0 || err != nil {
+		t.Errorf("a type that is no struct gives %v, %v", got, err)
+	}
 	if _, err := Decode[struct{}]([]byte(`{"other": 1}`)); err != nil {
 		t.Errorf("a type without fields refuses an object: %v", err)
 	}
