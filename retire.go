@@ -286,8 +286,9 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 	return found, err
 }
 
-// handlerMayReturn reports whether a node is down that lists no handlers, but has had a job before. A start that ends before
-// Run leaves such a session. So does a member that only enqueues, which must not keep the job.
+// handlerMayReturn reports whether a node is down that lists no handlers, but may have that of a job. A start that ends
+// before Run leaves such a session. So does a member that only enqueues, which must not keep the job. Unless the node is known
+// to have had the job, only work that nothing replaces waits for it.
 func (s *Scheduler) handlerMayReturn(id string) (found bool, err error) {
 	sessions, err := s.agent.ReadSessions()
 	maps.DeleteFunc(sessions, func(_ string, node *store.Session) bool { return !node.Expired || len(node.Handlers) > 0 })
@@ -300,6 +301,14 @@ func (s *Scheduler) handlerMayReturn(id string) (found bool, err error) {
 		return found, err
 	}
 	err = s.view(func(r *store.Reader) error { // the jobs of Declare are in no roster
+		err := r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+			x, err := r.Execution(id, exec)
+			found = isIrreplaceable(x)
+			return !found, err
+		})
+		if found || err != nil {
+			return err
+		}
 		read := 0
 		return r.ExecutionsReverse(id, "", func(_ string, x *store.Execution) (bool, error) {
 			found = slices.ContainsFunc(x.History, func(a *store.Attempt) bool { return isDown(a.Node) })

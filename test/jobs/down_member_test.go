@@ -109,3 +109,26 @@ func TestDeclaredWorkWaitsForTheNodeThatHasRunIt(t *testing.T) {
 		})
 	}
 }
+
+// Nothing tells that c has the handler: it has never run the job, and its last start has ended early.
+func TestDeclaredItemWaitsForANodeWithoutHandlers(t *testing.T) {
+	t.Parallel()
+	rig.PassesMinutes(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		a := c.Nodes["a"]
+		c.Close("c")
+		_, err := a.Declare(t.Context(), "file", []chronos.Job{{ID: "report", Handler: "of-c"}})
+		item, triggerErr := a.Trigger(t.Context(), "report", chronos.TriggerRequest{Payload: []byte("x")})
+		c.Open("c")
+		c.Kill("c")
+		time.Sleep(5 * time.Second)
+		_, removeErr := a.DeclareWith(t.Context(), "file", nil, chronos.DeclareOptions{AllowEmpty: true})
+		if err := errors.Join(err, triggerErr, removeErr); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Minute)
+		if x, err := a.Execution(t.Context(), item.ID); err != nil || x.Status != chronos.StatusPending {
+			t.Errorf("the item is %s: %v", x.Status, err)
+		}
+	})
+}
