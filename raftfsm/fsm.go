@@ -53,7 +53,7 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 		onApply = func(*Effects) {}
 	}
 	f := &fsm{st: st, onApply: onApply, log: log, writing: make(chan struct{}, 1), stopCh: make(chan struct{})}
-	f.watch = stall.New(stall.Node{Steps: st.Steps, LacksRoom: f.lacksRoom, Stalled: func() { f.stop(errStuck) }})
+	f.watch = stall.New(stall.Node{Steps: st.Steps, LacksRoom: st.LacksRoom, Stalled: func() { f.stop(errStuck) }})
 	f.spareEffects.New = func() any { return &Effects{} }
 	var err error
 	if f.machine, err = machine.New(st, level); err != nil {
@@ -64,12 +64,6 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 }
 
 var errStuck = fmt.Errorf("the state machine is stuck: it has applied nothing for %v, and waits for neither a processor nor the disk", stall.Limit)
-
-// lacksRoom reports whether the store cannot write for lack of space, descriptors or inodes.
-func (f *fsm) lacksRoom() bool {
-	g := f.st.Guard()
-	return g != nil && (g.Check() != nil || g.CheckNewFiles() != nil)
-}
 
 // stopped returns why the state machine has stopped, nil while it applies entries.
 func (f *fsm) stopped() error {
@@ -208,7 +202,9 @@ func (f *fsm) commit(tx *store.Tx) error {
 		if !errors.Is(err, store.ErrDiskFull) {
 			return err
 		}
-		f.watch.Excuse()
+		if !errors.Is(err, store.ErrPausing) { // a compaction in a deadlock never pauses
+			f.watch.Excuse()
+		}
 		select {
 		case <-f.stopCh:
 			return err

@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -24,7 +23,7 @@ func (g *generation) isPaused() bool { return g.currentPause != nil }
 // writeToBadger returns ErrDiskFull at once, because the stop can last until there is free space.
 func (g *generation) writeToBadger(fn func() error) error {
 	if g.pausingForFullDisk.Load() {
-		return fmt.Errorf("%w: Badger is being stopped", ErrDiskFull)
+		return ErrPausing
 	}
 	g.lockWriting()
 	defer g.unlockWriting()

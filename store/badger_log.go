@@ -13,8 +13,8 @@ import (
 type badgerLog struct {
 	log         *slog.Logger
 	pacer       *pacer
-	compactions *compactions // nil unless openGated has opened Badger
-	steps       atomic.Uint64
+	compactions *compactions  // nil unless openGated has opened Badger
+	steps       atomic.Uint64 // see Store.Steps
 }
 
 func logOf(db *badger.DB) *badgerLog { return db.Opts().Logger.(*badgerLog) }
@@ -49,12 +49,4 @@ func (l *badgerLog) Debugf(f string, a ...any) {
 // badgerText formats a message of Badger, without its final newline.
 func badgerText(format string, args []any) string {
 	return strings.TrimSpace(fmt.Sprintf(format, args...))
-}
-
-// Steps returns a number that changes while Badger gets on with a commit or a compaction. It waits for neither.
-func (s *Store) Steps() (steps uint64) {
-	for _, g := range s.openGenerations() {
-		steps += logOf(g.db).steps.Load()
-	}
-	return steps
 }

@@ -153,9 +153,9 @@ func (g *generation) noteFlushed(index uint64) {
 }
 
 // vouch is called when the generation is known to have all its records. Its watermark then tells that to the next start,
-// unless a compaction could still drop some.
+// unless a compaction could still drop some. Only with a tested Badger is the gate sure to prevent that.
 func (g *generation) vouch() {
-	if g.onDisk() && logOf(g.db).compactions.gate.Works() {
+	if g.onDisk() && badgerfix.Untested() == "" {
 		g.lockWriting()
 		defer g.unlockWriting()
 		g.watermark.Vouch()

@@ -119,3 +119,24 @@ func TestLastStepsWaitForDescriptors(t *testing.T) {
 		lifting.Wait()
 	}
 }
+
+// Enough descriptors for the guard may be too few for a compaction. A state machine that waits for it is not stuck.
+func TestLacksRoomForACompaction(t *testing.T) {
+	s := open(t, Options{Dir: fastDir(t), NoCompaction: true})
+	var limit unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = unix.Setrlimit(unix.RLIMIT_NOFILE, &limit) }()
+	failures := &logOf(s.live().db).compactions.failures
+	if failures.Store(1); s.LacksRoom() {
+		t.Error("a compaction that fails for another reason is excused")
+	}
+	failures.Store(0)
+	for n := uint64(0); unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: n, Max: limit.Max}) == nil && s.LacksRoom(); n++ {
+	}
+	before := s.Steps()
+	if failures.Store(1); !s.LacksRoom() || s.Steps() == before {
+		t.Error("the shortage is unnoticed")
+	}
+}

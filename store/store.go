@@ -35,6 +35,8 @@ var (
 	// ErrDiskFull means that there is too little free space to write. Nothing was changed, and the
 	// same call works once there is more.
 	ErrDiskFull = disk.ErrFull
+	// ErrPausing is the ErrDiskFull of a write that finds Badger's background work being stopped. The disk may have room again.
+	ErrPausing = fmt.Errorf("%w: Badger is being stopped", ErrDiskFull)
 	// ErrDisplaced means that the store's files were removed, moved or replaced while it was open.
 	ErrDisplaced = disk.ErrFilesGone
 	// ErrClosed means that the store is closed, or that the transaction has ended.

@@ -111,9 +111,10 @@ func (w *Watch) look() {
 		return
 	}
 	switch now := (progress{calls, w.node.Steps()}); {
-	case now != w.seen, w.node.LacksRoom():
+	case now != w.seen:
 		w.seen, w.still = now, 0
 	case isLate: // the process is starved, or was suspended
+	case w.node.LacksRoom():
 	case w.still < grace || !w.isAtWork():
 		w.still += lookEvery
 	}

@@ -66,31 +66,41 @@ type Manifest struct {
 // Read returns what the file lists.
 func (m *Manifest) Read() (badger.Manifest, error) { return readManifest(m.Dir) }
 
-// Shorten writes a long manifest anew, without the deleted tables. It takes the open file, and returns the one to append to.
-// If the new file cannot be written, the old one stays until a later call. The result is nil if neither can be opened, so
-// that Badger's writes fail.
-func (m *Manifest) Shorten(file *os.File) *os.File {
+// Renew writes a long manifest anew, without the deleted tables. It takes the open file, and returns the one to append to. If
+// the new file cannot be written, the old one stays until a later call. If neither can be opened, the result is nil, so that
+// Badger's writes fail; pass that to a later call.
+func (m *Manifest) Renew(file *os.File) (*os.File, error) {
 	path := filepath.Join(m.Dir, badger.ManifestFilename)
+	if file != nil && !m.replace(file, path) {
+		return file, nil
+	}
+	err := disk.AwaitDescriptors(nil, func() error { // like Badger's flushes, it holds up Close
+		return disk.WhileHeld(func() (err error) {
+			file, err = m.reopen(path)
+			return err
+		})
+	})
+	return file, err
+}
+
+// replace puts a short manifest in the place of a long one, and reports whether it has closed the file for that.
+func (m *Manifest) replace(file *os.File, path string) bool {
 	opened, err := file.Stat()
 	if err != nil || opened.Size() < max(longManifest, manifestGrowth*m.written) {
-		return file
+		return false
 	}
 	if atPath, err := os.Stat(path); err != nil || !os.SameFile(opened, atPath) { // the directory may be another's by now
-		return file
+		return false
 	}
 	draft := path + "-REWRITE" // Badger's own name for it
 	_ = disk.Remove(draft)
 	if err := m.writeShort(draft); err != nil {
 		_ = disk.Remove(draft)
-		return file
+		return false
 	}
 	_ = file.Close()             // Windows replaces no open file
 	_ = disk.Rename(draft, path) // both list the same tables
-	_ = disk.AwaitDescriptors(nil, func() (err error) {
-		file, err = m.reopen(path)
-		return err
-	})
-	return file
+	return true
 }
 
 func (m *Manifest) writeShort(path string) error {

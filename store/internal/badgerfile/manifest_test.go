@@ -27,7 +27,7 @@ func appendChanges(t *testing.T, file *os.File, first, last, kept uint64) {
 	}
 }
 
-func TestShortenManifest(t *testing.T) {
+func TestRenewManifest(t *testing.T) {
 	m := &Manifest{Dir: t.TempDir()}
 	path := filepath.Join(m.Dir, badger.ManifestFilename)
 	file, err := os.Create(path)
@@ -61,18 +61,25 @@ func TestShortenManifest(t *testing.T) {
 			}
 		}
 		want, wantErr := m.Read()
-		file = m.Shorten(file)
+		if file, err = m.Renew(file); err != nil {
+			t.Fatal(err)
+		}
 		got, err := m.Read()
 		if err != nil || wantErr != nil || !maps.Equal(got.Tables, want.Tables) || (got.Deletions == 0) != step.shrinks {
 			t.Fatalf("%s: %d tables and %d deletions, before %d and %d: %v, %v", step.what, len(got.Tables), got.Deletions, len(want.Tables), want.Deletions, err, wantErr)
 		}
 	}
-	if listed, err := m.Read(); err != nil || len(listed.Tables) != 20_022 {
+	file.Close()
+	if file, err = m.Renew(nil); err != nil {
+		t.Fatal(err)
+	}
+	appendChanges(t, file, next, next, 1)
+	if listed, err := m.Read(); err != nil || len(listed.Tables) != 20_023 {
 		t.Errorf("%d tables: %v", len(listed.Tables), err)
 	}
 }
 
-func TestShortenLeavesAnotherManifestAlone(t *testing.T) {
+func TestRenewLeavesAnotherManifestAlone(t *testing.T) {
 	m := &Manifest{Dir: t.TempDir()}
 	var files [2]*os.File
 	for i, dir := range []string{t.TempDir(), m.Dir} {
@@ -87,7 +94,7 @@ func TestShortenLeavesAnotherManifestAlone(t *testing.T) {
 		appendChanges(t, file, 1, 20_000, 1)
 		files[i] = file
 	}
-	if m.Shorten(files[0]) != files[0] {
+	if file, _ := m.Renew(files[0]); file != files[0] {
 		t.Error("it has written to the directory of another")
 	}
 }

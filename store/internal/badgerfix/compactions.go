@@ -1,6 +1,7 @@
 package badgerfix
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math"
@@ -37,8 +38,9 @@ var ErrLostTable = errors.New("a table could not be created")
 // Upkeep is what a Gate needs of the manifest's file. Badger would write that file anew from the manifest in memory, which
 // the gate empties.
 type Upkeep interface {
-	// Shorten returns the file to which Badger appends from now on.
-	Shorten(*os.File) *os.File
+	// Renew takes the file to which Badger appends, and returns the one for the time to come. Both are nil while it cannot
+	// be opened, and the error says why.
+	Renew(*os.File) (*os.File, error)
 	// Read returns what the file lists.
 	Read() (badger.Manifest, error)
 }
@@ -47,6 +49,7 @@ type Upkeep interface {
 type Gate struct {
 	upkeep Upkeep
 	ended  func(error)
+	warn   func() // that the gate lets everything pass; set by Attach
 
 	mu       sync.Mutex
 	changed  sync.Cond // of attached or running
@@ -86,6 +89,7 @@ func (g *Gate) Attach(db *badger.DB, log *slog.Logger) {
 
 func (g *Gate) attachTo(c *Control, untested string) {
 	const consequence = "records may be lost when file descriptors or inodes run out, until the next start rebuilds them"
+	g.warn = func() { c.require(false, consequence) }
 	m, found := findManifest(c.private)
 	if c.db.Opts().InMemory || !c.require(found && (untested == "" || logsCompactions()), consequence) {
 		m = nil
@@ -99,13 +103,6 @@ func (g *Gate) attach(m *manifest) {
 	g.attached = true
 	g.manifest = m
 	g.changed.Broadcast()
-}
-
-// Works reports whether the gate checks compactions.
-func (g *Gate) Works() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.manifest != nil
 }
 
 func findManifest(db reflect.Value) (m *manifest, found bool) {
@@ -189,8 +186,8 @@ func (g *Gate) count() bool {
 	return true
 }
 
-// created returns how many tables the running compaction has entered. Level 0 has those of memtables, so a merge within
-// that level never passes. It could drop a deletion.
+// created returns how many tables the running compaction has entered. Level 0 has those of memtables, so the table of a
+// merge within that level counts as lost, too. Such a merge could drop a deletion.
 func (m *manifest) created() (tables int) {
 	for level := 1; level < len(m.inMemory.Levels); level++ {
 		tables += len(m.inMemory.Levels[level].Tables)
@@ -213,13 +210,16 @@ func (g *Gate) end(compactor any, err error) error {
 	case c.withheld != nil:
 		*m.file = c.withheld
 		err = ErrLostTable
-	case err == nil:
-		*m.file = g.upkeep.Shorten(*m.file)
-	case !c.counted && m.created() > 0: // an untested Badger refuses to delete a table that it does not know
+	case !c.counted && (err == nil || m.created() > 0): // an untested Badger has reached the manifest without that message
 		if whole, err := g.upkeep.Read(); err == nil {
 			*m.inMemory = whole
 			next = nil
+			g.warn()
 		}
+	case err == nil || *m.file == nil:
+		var renewErr error
+		*m.file, renewErr = g.upkeep.Renew(*m.file)
+		err = cmp.Or(renewErr, err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -20,6 +20,8 @@ type playedBadger struct {
 	inMemory  badger.Manifest
 	threshold int
 	shortened int
+	renewErr  error
+	warnings  int
 	results   []error
 }
 
@@ -30,11 +32,19 @@ func play() *playedBadger {
 }
 
 func (b *playedBadger) open() *playedBadger {
+	b.warn = func() { b.warnings++ }
 	b.attach(&manifest{lock: &sync.Mutex{}, file: &b.file, inMemory: &b.inMemory, threshold: &b.threshold})
 	return b
 }
 
-func (b *playedBadger) Shorten(f *os.File) *os.File { b.shortened++; return f }
+func (b *playedBadger) Renew(*os.File) (*os.File, error) {
+	if b.shortened++; b.renewErr != nil {
+		return nil, b.renewErr
+	}
+	return os.Stdout, nil
+}
+
+func (b *playedBadger) works() bool { return b.manifest != nil }
 
 func (*playedBadger) Read() (badger.Manifest, error) { return badger.Manifest{Creations: 7}, nil }
 
@@ -131,7 +141,7 @@ func TestFailedOpenEndsTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := play()
 		go b.fills(0, 5)
-		if synctest.Wait(); b.Hear(openFailed, nil) || b.Works() {
+		if synctest.Wait(); b.Hear(openFailed, nil) || b.works() {
 			t.Error("the failure is not logged, or the gate claims to work")
 		}
 	})
@@ -145,14 +155,36 @@ func TestGateStandsDown(t *testing.T) {
 	b.fills(0, 5)
 	b.enters(6)
 	b.Hear(deletesUnknown, nil)
-	if b.Hear(compactionFailed, []any{0, errors.New("the manifest cannot be written")}); !b.Works() {
+	if b.Hear(compactionFailed, []any{0, errors.New("the manifest cannot be written")}); !b.works() {
 		t.Fatal("other failures end the gate")
 	}
 	b.fills(0, 5)
 	b.enters(6)
 	b.Hear(compactionFailed, []any{0, errors.New("no such table")})
-	if b.fills(1, 5); b.Works() || b.inMemory.Creations != 7 {
+	if b.fills(1, 5); b.works() || b.inMemory.Creations != 7 || b.warnings != 1 {
 		t.Errorf("the manifest is %+v", b.inMemory)
+	}
+}
+
+func TestGateWarnsIfCompactionsPassUncounted(t *testing.T) {
+	b := play().open()
+	b.fills(0, 5)
+	if b.Hear(compactionDone, []any{0}); b.works() || b.warnings != 1 {
+		t.Errorf("%d warnings", b.warnings)
+	}
+}
+
+func TestManifestIsOpenedAgain(t *testing.T) {
+	b := play().open()
+	b.renewErr = os.ErrPermission
+	for range 2 {
+		b.fills(0, 5)
+		b.commits(0, 6)
+	}
+	b.renewErr = nil
+	b.fills(0, 5)
+	if b.commits(0, 6); b.file == nil || !errors.Is(b.results[0], os.ErrPermission) || !errors.Is(b.results[1], os.ErrPermission) {
+		t.Errorf("the file is %v after %v", b.file, b.results)
 	}
 }
 
@@ -162,11 +194,11 @@ func TestGateFitsThisBadger(t *testing.T) {
 	var log strings.Builder
 	fix := Of(db, slog.New(slog.NewTextHandler(&log, nil)))
 	b := play()
-	if b.attachTo(fix, "a fork"); !b.Works() || log.Len() > 0 {
+	if b.attachTo(fix, "a fork"); !b.works() || log.Len() > 0 {
 		t.Errorf("it does not: %s", &log)
 	}
 	fix.private = withPrivate(map[string]any{"manifest.fp": os.Stdout})
-	if b.attachTo(fix, ""); b.Works() || !strings.Contains(log.String(), "records may be lost") {
+	if b.attachTo(fix, ""); b.works() || !strings.Contains(log.String(), "records may be lost") {
 		t.Errorf("with other fields, the log has: %s", &log)
 	}
 }
