@@ -135,14 +135,14 @@ DURATION ?= 5m
 RATE     ?= 1000
 HISTORY  ?= 1000000
 
-CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOBS) -cluster-freezes 20 -cluster-cuts $(SPLITS) -cluster-late $(SPLITS)
+CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOBS) -cluster-freezes 20 -cluster-cuts $(SPLITS) -cluster-late $(SPLITS) -cluster-stalls 4
 
 .PHONY: cluster cluster-ci cluster-fast cluster-load cluster-leaders cluster-takeover cluster-history
 
 cluster: # all the time, one node is killed, stands still or is cut off
 	$(CLUSTER) $(IN_CROWD)
 cluster-ci:
-	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-late 2 -cluster-history 10000 -crowd 3000
+	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-late 2 -cluster-stalls 1 -cluster-history 10000 -crowd 3000
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10
