@@ -93,7 +93,9 @@ func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chro
 		return stored
 	}
 	c.forgetBody()
-	c.claim.park(int64(len(stored))*executionSize + c.history) // or else it waits in its turn
+	if !c.claim.park(int64(len(stored))*executionSize + c.history) { // in its turn, it would block all requests of its size
+		return stored
+	}
 	ctx, stop := c.beginWait(wait)
 	defer stop()
 	for i, x := range stored {
