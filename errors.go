@@ -45,7 +45,8 @@ var (
 	// ErrUncertain accompanies another error if the call may have taken effect, also in part, or
 	// may still do so. But it cannot take effect after a call that begins later, on any node, so it never undoes
 	// that call. If your context has ended the call, that holds for calls that begin at least 3 seconds after it
-	// has returned. The nodes' clocks need not agree for this.
+	// has returned. To keep that bound, a call on a node that is starved, or whose messages take seconds, may return
+	// after its context has ended. The nodes' clocks need not agree for this.
 	//
 	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
 	// Trigger and Backfill with a Key.

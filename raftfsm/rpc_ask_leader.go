@@ -85,8 +85,9 @@ func (n *Node) sendPermitted(ctx context.Context, leader raft.ServerID, a *attem
 	return n.askTimed(ctx, n.commandClient, leader, p, question)
 }
 
+// grant allows for a starved process, but not for a long Heartbeat: callers would wait for that permit beyond their contexts.
 func (n *Node) grant(a *attempt, reading *leaderReading) (permit, error) {
-	return a.grant(reading, n.lag.Stretch(n.cfg.Cluster.askTimeout()))
+	return a.grant(reading, n.lag.Stretch(time.Second))
 }
 
 // recentReading returns nil unless this node has lately read the stopwatch of this leader, in the present term.

@@ -158,3 +158,25 @@ func TestFailedTryLockLeavesTheLockFree(t *testing.T) {
 		}
 	})
 }
+
+// A long Heartbeat is for a distant leader. It must not keep a caller beyond its context.
+func TestContextEndsAWriteBesideALongHeartbeat(t *testing.T) {
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) { inMemory(o); o.Cluster.Heartbeat = 3 * time.Second }
+		return c
+	}, func(t *testing.T, c *rig.Cluster) {
+		name := c.Follower()
+		s := c.Nodes[name]
+		if _, err := s.Put(t.Context(), chronos.Job{ID: "job", Handler: "h"}); err != nil {
+			t.Fatal(err)
+		}
+		defer holdBack(c, name)()
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		if err := s.Pause(ctx, "job", ""); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
