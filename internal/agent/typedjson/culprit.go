@@ -140,7 +140,11 @@ func parts(v reflect.Value) iter.Seq2[string, reflect.Value] {
 		case kind == reflect.Struct:
 			for _, f := range reflect.VisibleFields(v.Type()) {
 				field, err := v.FieldByIndexErr(f.Index)
-				if err == nil && nameOf(f) != "" && field.CanInterface() && !yield("."+nameOf(f), field) {
+				if err != nil || nameOf(f) == "" || !field.CanInterface() {
+					continue
+				}
+				isOmitted := field.IsZero() && strings.Contains(f.Tag.Get("json"), ",omitzero")
+				if !isOmitted && !yield("."+nameOf(f), field) {
 					return
 				}
 			}

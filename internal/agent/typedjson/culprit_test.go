@@ -130,3 +130,13 @@ func FuzzDecodeQuotesNothing(f *testing.F) {
 		}
 	})
 }
+
+func TestEncodeBlamesNoOmittedField(t *testing.T) {
+	_, err := Encode(&struct {
+		F func() `json:",omitzero"`
+		N float64
+	}{N: math.NaN()})
+	if want := "cannot be stored as JSON: cannot marshal field N of type float64"; fmt.Sprint(err) != want {
+		t.Error(err)
+	}
+}
