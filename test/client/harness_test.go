@@ -34,6 +34,9 @@ type balancer struct {
 	maxBody int64
 	// ignoresRequestIDs makes the nodes recognize no repeat, like the previous release.
 	ignoresRequestIDs bool
+	// faultsEachRequest also counts and faults the write by which a new client learns the time. A node refuses that one,
+	// so a fault that is meant for a write with an effect would be wasted on it.
+	faultsEachRequest bool
 	// fault returns the answer to a request, nil if that is lost. Without one, the request is delivered.
 	fault func(*exchange) *http.Response
 
@@ -79,6 +82,12 @@ func (b *balancer) next() http.Handler {
 	return b.nodes[slices.Sorted(maps.Keys(b.nodes))[b.requests%len(b.nodes)]]
 }
 
+func (b *balancer) uncount() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.requests--
+}
+
 func (b *balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	e := &exchange{Request: r.Clone(r.Context())}
 	if b.ignoresRequestIDs {
@@ -90,6 +99,10 @@ func (b *balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 		served.Body = io.NopCloser(bytes.NewReader(e.body))
 		b.next().ServeHTTP(w, served)
 		return w.Result()
+	}
+	if e.Header.Get("Chronos-Deadline") == "0" && !b.faultsEachRequest {
+		defer b.uncount()
+		return e.deliver(), nil
 	}
 	fault := b.fault
 	if fault == nil {
@@ -108,7 +121,7 @@ func (b *balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 // atNextWrite applies a fault to the next request that writes.
 func (b *balancer) atNextWrite(fault func(*exchange) *http.Response) {
 	b.fault = func(e *exchange) *http.Response {
-		if e.Method == http.MethodGet {
+		if e.Method == http.MethodGet || e.Method == http.MethodOptions {
 			return e.deliver()
 		}
 		b.fault = nil

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronosclient"
@@ -37,9 +38,18 @@ func TestThroughNginx(t *testing.T) {
 				transport.Protocols.SetHTTP1(listen == "")
 				transport.Protocols.SetUnencryptedHTTP2(listen != "")
 				c := must(chronosclient.New(chronosclient.Config{URL: "http://" + addr, HTTPClient: &http.Client{Transport: transport}, NoRepeat: repeats != ""}))
+				// The client learns the time here. Otherwise the first fault would meet a write that the node refuses.
+				rig.WantError(t, errOf(c.Get(t.Context(), "none")), chronosclient.ErrNotFound)
 				for name, test := range repeatedCalls {
 					t.Run(name, func(t *testing.T) { test(proxied{t, t.Context(), s, c, name, nodes.failNextWrite}) })
 				}
+
+				must(s.Put(t.Context(), chronos.Job{ID: "first", Handler: "h"}))
+				for _, size := range []int{1, 100_000} { // the first write of a client
+					fresh := must(chronosclient.New(chronosclient.Config{URL: "http://" + addr, HTTPClient: &http.Client{Transport: transport}, NoRepeat: true}))
+					must(fresh.Trigger(t.Context(), "first", request{Payload: make([]byte, size), At: time.Now().Add(time.Hour)}))
+				}
+				equal(t, "items of new clients", must(s.Get(t.Context(), "first")).State.Triggers, 2)
 			})
 		}
 	}
