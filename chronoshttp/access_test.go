@@ -151,7 +151,7 @@ func TestCORS(t *testing.T) {
 		got := preflight(r, ui).want(http.StatusNoContent)
 		equal(t, "origin", header(got), ui)
 		for _, rt := range routes {
-			for _, p := range append(rt.header, headerKeepLevel) {
+			for _, p := range append(rt.header, headerKeepLevel, headerDeadline) {
 				equal(t, "a page may send "+p.name, strings.Contains(got.header.Get("Access-Control-Allow-Headers"), p.name), true)
 			}
 		}

@@ -27,7 +27,7 @@ func (c *call) readBody(into any) error {
 	}
 	body := c.body
 	if len(body) == 0 && c.route.empty {
-		return nil
+		return c.refuseIfLate()
 	}
 	media, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	if err != nil || media != "application/json" {
@@ -41,6 +41,9 @@ func (c *call) readBody(into any) error {
 		return err
 	}
 	if err := c.enterTurn(int64(len(c.body))+entries*entryWeight, int64(len(c.body)+len(body))); err != nil {
+		return err
+	}
+	if err := c.refuseIfLate(); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {

@@ -125,6 +125,7 @@ func (c *call) sendJSON(b []byte) error {
 	}
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(b)))
+	c.h.tellTime(c.w)
 	c.w.WriteHeader(c.route.status)
 	if c.r.Method != http.MethodHead {
 		_, _ = countedWriter{c.w, c.claim}.Write(b) // an error means that nobody listens any more
@@ -134,6 +135,7 @@ func (c *call) sendJSON(b []byte) error {
 
 // done answers without a body.
 func (c *call) done() error {
+	c.h.tellTime(c.w)
 	c.w.WriteHeader(c.route.status)
 	return nil
 }

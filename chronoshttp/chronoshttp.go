@@ -224,6 +224,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	if err == nil {
 		err = call.syncIfAsked()
 	}
+	if err == nil && rt.body == nil { // or else readBody checks it
+		err = call.refuseIfLate()
+	}
 	if err == nil {
 		err = rt.run(&call)
 	}

@@ -34,6 +34,7 @@ const (
 	codeBusy            = "too-many-streams"
 	codeNoStreaming     = "no-streaming"
 	codeTimeout         = "timeout"
+	codeLate            = "late"
 	codeInternal        = "internal"
 	codeStoreFailed     = "store-failed"
 )
@@ -56,6 +57,7 @@ var titles = map[string]string{
 	codeBusy:            "Too many streams of events or large requests are open",
 	codeNoStreaming:     "Events cannot be streamed",
 	codeTimeout:         "It took too long",
+	codeLate:            "The request came too late",
 	codeInternal:        "Something went wrong",
 	codeStoreFailed:     "The store of the backups does not work",
 }
@@ -76,6 +78,7 @@ type problem struct {
 	Unapplied bool           `json:"unapplied,omitempty" doc:"with precondition-failed: no earlier request with this Chronos-Request-Id has taken effect either; absent: that is unknown"`
 	Stored    []string       `json:"stored,omitempty" doc:"of a list of triggers: the IDs of the executions that were stored before the error, in order"`
 	Level     *levelRiseJSON `json:"level,omitempty" doc:"with raises-level: how the call would raise it"`
+	Time      int64          `json:"time,omitempty" doc:"with late: the header Chronos-Time, which a proxy may remove"`
 
 	challenge string
 	allow     string
@@ -196,6 +199,7 @@ func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem)
 	for i, e := range p.Errors {
 		p.Errors[i] = fieldProblem{bridge.Shorten(e.Field), bridge.Shorten(e.Detail)}
 	}
+	h.tellTime(w)
 	header := w.Header()
 	header.Set("Content-Type", "application/problem+json")
 	header.Set("Cache-Control", "no-store")

@@ -54,13 +54,13 @@ func (h *Handler) allowOrigin(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	header.Set("Access-Control-Allow-Origin", origin)
-	header.Set("Access-Control-Expose-Headers", "Chronos-Position, ETag, Retry-After")
+	header.Set("Access-Control-Expose-Headers", "Chronos-Position, Chronos-Time, ETag, Retry-After")
 	header.Set("Cross-Origin-Resource-Policy", "cross-origin")
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}
 	header.Set("Access-Control-Allow-Methods", "GET, PUT, POST, DELETE")
-	header.Set("Access-Control-Allow-Headers", "Authorization, Chronos-Keep-Level, Chronos-Position, Chronos-Repeating-For, Chronos-Request-Id, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID, X-Requested-With")
+	header.Set("Access-Control-Allow-Headers", "Authorization, Chronos-Deadline, Chronos-Keep-Level, Chronos-Position, Chronos-Repeating-For, Chronos-Request-Id, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID, X-Requested-With")
 	header.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true
