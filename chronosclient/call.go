@@ -57,11 +57,23 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 		if r.writes() { // a node that works recognizes a repeat, so its lasting refusal ends the doubt
 			c.mayBeRepeated = f.mayBeRepeat || (c.mayBeRepeated && !f.isVerdict)
 		}
+		r.reading, r.lastTook = f.reading, time.Since(began)
+		if f.reading != nil {
+			c.clock.newest.Store(f.reading)
+		}
+		if !f.mayBeLate {
+			r.refusals = 0
+		}
 		switch {
 		case !f.transient:
 			return c.fail(fmt.Errorf("chronosclient: %w", f.err), nil)
 		case ctx.Err() != nil: // an earlier failure says more than this one
 			continue
+		case f.mayBeLate && r.refusals < mostRefusals:
+			r.refusals++
+			if f.reading != nil { // the node works, and so does the connection
+				continue
+			}
 		case !c.repeats && (!f.awaitsTurn || time.Now().After(lastTurn)):
 			return c.fail(fmt.Errorf("%w: %w", ErrUnavailable, f.err), nil)
 		case errors.Is(f.err, errNoAnswer):
@@ -83,6 +95,9 @@ func (c *call) sendWithin(ctx context.Context, limit time.Duration, r request, o
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, limit, errNoAnswer)
 		defer cancel()
+	}
+	if c.askForTime(ctx, r); ctx.Err() != nil {
+		return r.noAnswer(c.base, context.Cause(ctx), false)
 	}
 	if c.isUncertain() {
 		r.repeatingFor = time.Since(c.uncertainSince)

@@ -23,7 +23,8 @@ type Config struct {
 	User string
 	// NoRepeat makes each call return its first failure instead of trying again, which suits an interactive tool.
 	// The client then adds no random key to an item without a Key. A large request still waits for its turn at a
-	// busy node, for which the client may send it several times within a minute.
+	// busy node, for which the client may send it several times within a minute. The client also sends a write
+	// again if a node has refused it as late, as happens to the first write of a client.
 	NoRepeat bool
 }
 
@@ -42,6 +43,7 @@ func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 type Client struct {
 	base      string // up to apiPath
 	conns     *connections
+	clock     *clusterClock
 	authorize func(http.Header) // hides the token, which fmt would print from an unexported string field
 	repeats   bool
 }
@@ -68,7 +70,7 @@ func New(c Config) (*Client, error) {
 	// A redirect would take credentials and payloads to another host, or turn a POST into a GET.
 	sender.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	base := strings.TrimSuffix(strings.TrimRight(c.URL, "/"), apiPath) + apiPath
-	return &Client{base: base, conns: &connections{http: &sender}, authorize: c.authorize, repeats: !c.NoRepeat}, nil
+	return &Client{base: base, conns: &connections{http: &sender}, clock: &clusterClock{}, authorize: c.authorize, repeats: !c.NoRepeat}, nil
 }
 
 // check refuses options with which no request could succeed. Its errors quote no value, because a URL may have a password.

@@ -25,9 +25,15 @@ var (
 	// ErrUnavailable means that the call gave up while the scheduler could not be reached, or could not work.
 	ErrUnavailable = errors.New("chronosclient: the scheduler is unavailable")
 	// ErrUncertain accompanies another error if the call may have taken effect, also in part, or may still do so.
-	// A node commits a request for at most 3 seconds after it sees the connection end. But it cannot tell for how long
-	// a network or proxy has kept a request, so one that arrives late can take effect after later calls.
 	// Your program can safely repeat a call of Trigger after this error only if the first call had a TriggerRequest.Key.
+	//
+	// However long a network or proxy holds a request, no node begins it more than 5 seconds after its time limit. That
+	// limit is the deadline of the context, or if sooner, 10 seconds after the request was sent; timeouts double that, up
+	// to 80 seconds. With NoRepeat and no deadline, it is 80 seconds, or twice the time of a slower upload. A node that
+	// has begun a request commits for at most 3 seconds after it sees the connection end.
+	//
+	// The limit counts on the cluster's clock, so it grows if that is set back. There is none at a node that ignores
+	// the header Chronos-Deadline or does not get it, or for a request that follows three answers 408 in a row.
 	ErrUncertain = errors.New("chronosclient: the outcome is uncertain")
 )
 
@@ -51,12 +57,16 @@ type ResponseError struct {
 // codeBusy is the code with which a node refuses a large request that cannot wait for its turn.
 const codeBusy = "too-many-streams"
 
+// codeLate is the code with which a node refuses a write after its deadline.
+const codeLate = "late"
+
 // problem is the body of the scheduler's refusals.
 type problem struct {
 	Type, Title, Code, Detail       string
 	Errors                          []struct{ Field string }
 	Stored                          []string
 	Version                         uint64
+	Time                            int64
 	Uncertain, Unchanged, Unapplied bool
 }
 

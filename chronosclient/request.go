@@ -29,6 +29,10 @@ type request struct {
 	// closesConnection closes the connection after this request. A load balancer may have tied it to a node that has stopped.
 	// And a busy node keeps a buffer of up to 1 MiB for each HTTP/2 connection that has carried a large body.
 	closesConnection bool
+
+	refusals int           // how many requests in a row were refused as late
+	reading  *reading      // of the last refusal; other calls may replace the client's with a worse one
+	lastTook time.Duration // the request before this one
 }
 
 func (r request) writes() bool { return r.method != http.MethodGet }
@@ -55,6 +59,8 @@ type failure struct {
 	mayBeRepeat   bool          // a node that cannot work has refused it, but a proxy may have tried another node first
 	isVerdict     bool          // a node that works has refused it
 	awaitsTurn    bool          // a node that works has no room for its body at the moment
+	mayBeLate     bool          // a node has refused it as late, or a proxy may have replaced that answer with its own
+	reading       *reading      // if a node has refused it as late
 	retryAfter    time.Duration // what a proxy has asked for
 }
 
@@ -77,6 +83,9 @@ func (c *call) send(ctx context.Context, r request, out any) *failure {
 	}
 	if r.writes() {
 		req.Header.Set("Chronos-Request-Id", r.id)
+		if r.refusals < mostRefusals {
+			req.Header.Set(deadlineHeader, c.deadline(ctx, r))
+		}
 		if c.position != "" {
 			req.Header.Set(positionHeader, c.position)
 		}
@@ -87,6 +96,7 @@ func (c *call) send(ctx context.Context, r request, out any) *failure {
 		// HTTP/2 reports the end of a context without its cause.
 		return r.noAnswer(c.base, cmp.Or(context.Cause(ctx), err), maybeSent)
 	}
+	c.clock.note(r, resp.Header)
 	if !r.writes() {
 		c.position = resp.Header.Get(positionHeader)
 	}
@@ -135,12 +145,17 @@ func (r request) badAnswer(resp response) *failure {
 	} else {
 		retryAfter = requestedPause(resp.Header)
 	}
-	return &failure{
+	f := &failure{
 		err: e, transient: e.isTransient(), mayHaveEffect: e.mayFollowEffect(), retryAfter: retryAfter,
 		mayBeRepeat: isOfScheduler && e.isTransient() && r.proxyMayRepeat(resp),
 		isVerdict:   isOfScheduler && !e.isTransient(),
 		awaitsTurn:  e.Code == codeBusy,
+		mayBeLate:   r.writes() && e.Status == http.StatusRequestTimeout,
 	}
+	if f.mayBeLate && e.Code == codeLate {
+		f.reading = readingOf(p.Time)
+	}
+	return f
 }
 
 // proxyMayRepeat reports whether a proxy may have sent the request to several nodes. HTTP allows that for all methods but
