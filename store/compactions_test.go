@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
@@ -163,4 +165,20 @@ func TestRestoredStateIsVouchedFor(t *testing.T) {
 	if !open(t, s.opts).live().watermark.Vouched() {
 		t.Error("nobody vouches for it")
 	}
+}
+
+func TestFailureOfACompactionIsLoggedBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log messages
+		c := &compactions{log: slog.New(slog.NewTextHandler(&log, nil))}
+		var rests []time.Duration
+		for range 5 {
+			began := time.Now()
+			c.ended(fmt.Errorf("while running compactions for: {all keys}: %v", syscall.EMFILE))
+			rests = append(rests, time.Since(began))
+		}
+		if log.count(syscall.EMFILE.Error()) != 1 || log.count("all keys") > 0 || fmt.Sprint(rests) != "[250ms 500ms 1s 2s 2s]" {
+			t.Errorf("it rests for %v, and logs\n%s", rests, &log.text)
+		}
+	})
 }
