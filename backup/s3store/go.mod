@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/backup/s3store
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108091215-2b287cd7f5da
+	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
 	github.com/minio/minio-go/v7 v7.4.1
 )
 

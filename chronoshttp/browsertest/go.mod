@@ -5,8 +5,8 @@ go 1.27.0
 require (
 	github.com/chromedp/cdproto v0.162.8
 	github.com/chromedp/chromedp v0.25.0
-	github.com/chronos-go/chronos v0.0.0-20270108091215-2b287cd7f5da
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270108091215-2b287cd7f5da
+	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270108154324-1067ccea2686
 	github.com/gin-gonic/gin v1.13.0
 	github.com/go-chi/chi/v5 v5.5.0
 	github.com/gorilla/csrf v1.7.3

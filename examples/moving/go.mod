@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/examples/moving
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108091215-2b287cd7f5da
+	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
 	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/hibiken/asynq v0.26.0
 	github.com/jackc/pgx/v5 v5.14.1

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/adhocore/gronx v1.20.17
-	github.com/chronos-go/chronos v0.0.0-20270108091215-2b287cd7f5da
+	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/hibiken/asynq v0.26.0

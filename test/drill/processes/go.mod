@@ -51,8 +51,8 @@ require (
 )
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108091215-2b287cd7f5da
-	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270108091215-2b287cd7f5da
+	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
+	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270108154324-1067ccea2686
 )
 
 replace (
