@@ -22,6 +22,7 @@ type compactions struct {
 	dir  string
 
 	failures   atomic.Int64 // in a row
+	hasFailed  atomic.Bool  // since LacksRoom has last looked
 	failureLog logonce.Condition
 }
 
@@ -57,6 +58,7 @@ func (c *compactions) ended(err error) {
 		c.failureLog.End(c.log, "chronos: compactions work again", "path", c.dir)
 		return
 	}
+	c.hasFailed.Store(true)
 	earlier := c.failures.Add(1) - 1
 	if disk.LacksDescriptors(err) { // Badger's text lists all tables and their keys
 		err = syscall.EMFILE
@@ -74,15 +76,15 @@ func (s *Store) Steps() (steps uint64) {
 	return steps
 }
 
-// LacksRoom reports whether writes have to wait for disk space, descriptors or inodes. If compactions fail for that reason, it
-// counts a step, because the shortage may also meet each further try.
+// LacksRoom reports whether writes have to wait for disk space, descriptors or inodes. If a compaction has just failed for that
+// reason, it counts a step, because the shortage may also meet each further try.
 func (s *Store) LacksRoom() bool {
 	if s.guard == nil {
 		return false
 	}
 	for _, g := range s.openGenerations() {
 		// A compaction may need a descriptor for each table, which is more than the guard asks for.
-		if log := logOf(g.db); log.compactions.isFailing() && errors.Is(s.guard.CheckOpen(g.dir), ErrDiskFull) {
+		if log := logOf(g.db); log.compactions.hasFailed.Swap(false) && errors.Is(s.guard.CheckOpen(g.dir), ErrDiskFull) {
 			log.steps.Add(1)
 			return true
 		}

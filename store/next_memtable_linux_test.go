@@ -128,15 +128,17 @@ func TestLacksRoomForACompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = unix.Setrlimit(unix.RLIMIT_NOFILE, &limit) }()
-	failures := &logOf(s.live().db).compactions.failures
-	if failures.Store(1); s.LacksRoom() {
+	failed := &logOf(s.live().db).compactions.hasFailed
+	if failed.Store(true); s.LacksRoom() {
 		t.Error("a compaction that fails for another reason is excused")
 	}
-	failures.Store(0)
 	for n := uint64(0); unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: n, Max: limit.Max}) == nil && s.LacksRoom(); n++ {
 	}
 	before := s.Steps()
-	if failures.Store(1); !s.LacksRoom() || s.Steps() == before {
+	if failed.Store(true); !s.LacksRoom() || s.Steps() == before {
 		t.Error("the shortage is unnoticed")
+	}
+	if s.LacksRoom() {
+		t.Error("one failure excuses a deadlock for ever")
 	}
 }

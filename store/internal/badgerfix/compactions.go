@@ -29,6 +29,7 @@ const (
 	compactionDone   = "[Compactor: %d] Compaction for level: %d DONE"           // compactor
 	compactionFailed = "[Compactor: %d] LOG Compact FAILED with error: %+v: %+v" // compactor, error
 	failureRepeated  = "While running doCompact: %v\n"
+	flushFailed      = "error flushing memtable to disk: %v, retrying"
 	openFailed       = "Received err: %v. Cleaning up..."
 )
 
@@ -136,6 +137,9 @@ func (g *Gate) Hear(format string, args []any) bool {
 		err, _ := args[1].(error)
 		g.ended(g.end(args[0], err))
 	case failureRepeated:
+	case flushFailed:
+		g.reopen()
+		return false
 	case openFailed: // Badger is about to wait for its compactors
 		g.attach(nil)
 		return false
@@ -226,6 +230,24 @@ func (g *Gate) end(compactor any, err error) error {
 	g.running, g.manifest = nil, next
 	g.changed.Broadcast()
 	return err
+}
+
+// reopen tries again to open a manifest that could not be opened. Without that, no flush succeeds, so no compaction is due.
+func (g *Gate) reopen() {
+	g.mu.Lock()
+	m := g.manifest
+	g.mu.Unlock()
+	if m == nil {
+		return
+	}
+	m.lock.Lock()
+	defer m.lock.Unlock()
+	g.mu.Lock()
+	isWithheld := g.running != nil && g.running.withheld != nil
+	g.mu.Unlock()
+	if *m.file == nil && !isWithheld {
+		*m.file, _ = g.upkeep.Renew(nil) // Badger reports the flush, and repeats it
+	}
 }
 
 // logsCompactions reports whether this Badger has the messages with which a compaction's turn begins and ends.

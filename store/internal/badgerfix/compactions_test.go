@@ -212,3 +212,17 @@ func TestTrialNeedsBothMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedFlushOpensOnlyALostManifest(t *testing.T) {
+	b := play().open()
+	b.fills(0, 5)
+	b.Hear(deletesUnknown, nil)
+	if b.Hear(flushFailed, nil); b.file != nil {
+		t.Fatal("a refused compaction can write the manifest")
+	}
+	b.Hear(compactionFailed, []any{0, os.ErrInvalid})
+	b.file = nil
+	if b.Hear(flushFailed, nil) || b.file == nil {
+		t.Error("the failure is not logged, or the manifest stays closed")
+	}
+}
