@@ -87,7 +87,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.MemTableSize = memTableSizeFor(dir, o)
 	b.BlockSize = 8 << 10 // with 4 KiB, the unused ends of blocks take a sixth of a buffer, and a table does not fit
 	b.NumMemtables = 1
-	// Each of the two compactors fills up to 13 tables at once, in buffers of several times their size. So the tables
+	// A compaction fills up to 13 tables at once, and the next waits with 5, in buffers of several times their size. So the tables
 	// are small, and equally so on all levels, or a longer history would need more memory. See also table_count.go.
 	b.BaseTableSize = 1 << 20
 	if o.lean {
