@@ -619,6 +619,9 @@ func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Cal
 	c := s.commits.Call(actor)
 	c.Note = note
 	c.Scope = bridge.ScopeOf(ctx)
+	if field := s.options.hooks.NeedsNextLevel; field != nil && field() != "" {
+		c.Needs = commit.Need{Level: raftfsm.Level + 1, Field: field()}
+	}
 	c.Source = raftfsm.FromCaller
 	if h, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && Origin(h.attempt.Origin) != OriginSchedule {
 		c.Source = raftfsm.FromHandler

@@ -23,6 +23,7 @@ type Call struct {
 	Actor      string // from chronos.WithActor
 	Note       string // from chronos.WithNote
 	Scope      bridge.Scope
+	Needs      Need           // what each of its changes needs, at least
 	Source     raftfsm.Source // decides what a full disk refuses
 	PartOf     *store.Notable // the notable change in which the commands count; nil unless the call is a bulk action
 	tookEffect bool           // one of its commands has changed something
@@ -35,7 +36,7 @@ type Call struct {
 // Part begins another call for the same caller. It is for a method that reports what its earlier parts have
 // stored, so that their effects do not make a later error uncertain.
 func (c *Call) Part() *Call {
-	return &Call{log: c.log, Actor: c.Actor, Note: c.Note, Scope: c.Scope, Source: c.Source, Sender: c.Sender}
+	return &Call{log: c.log, Actor: c.Actor, Note: c.Note, Scope: c.Scope, Needs: c.Needs, Source: c.Source, Sender: c.Sender}
 }
 
 // A Change is one command of a call.

@@ -27,6 +27,14 @@ type Need struct {
 // has their indexes.
 func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int]bool, err error) {
 	l := c.log
+	if own := all.Needs; c.Needs.Level > l.Node().Level() {
+		all.Needs = func(i int) Need {
+			if own != nil && own(i).Level >= c.Needs.Level {
+				return own(i)
+			}
+			return c.Needs
+		}
+	}
 	at, highest := HighestNeed(l.Node().Level(), all.Count, all.Needs)
 	if highest.Level == 0 {
 		return nil, nil
@@ -109,7 +117,7 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 // HighestNeed returns the first of count needs that has the highest level, and its index. It returns
 // the zero need if the level in use meets them all.
 func HighestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highest Need) {
-	if needs == nil || inUse == raftfsm.Level { // saves going through a long list
+	if needs == nil {
 		return 0, Need{}
 	}
 	for i := range count {

@@ -27,6 +27,9 @@ type Hooks struct {
 	Order *lockstep.Order
 	// Declared is called when Run has declared the jobs of Func and Define, or found none.
 	Declared func()
+	// NeedsNextLevel returns the name of a field for which each call that writes needs the feature level after
+	// raftfsm.Level, or "". It keeps the way to the next level tested while no real field needs one.
+	NeedsNextLevel func() string
 }
 
 // Of returns the hooks in a chronos.Options, for the caller to set. It cannot name that type,
