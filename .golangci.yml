@@ -84,6 +84,7 @@ linters:
             - "**/prometheus/**"
             - "!$test"
           allow:
+            - github.com/chronos-go/chronos/internal/apijson$
             - github.com/chronos-go/chronos/internal/backups$
             - github.com/chronos-go/chronos/internal/bridge$
             - github.com/chronos-go/chronos/internal/disk$

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -56,7 +57,7 @@ func (c *call) keeps(j *chronos.Job, same func(old chronos.Job) bool) bool {
 func (c *call) requireUse(j *chronos.Job, other, field, reason string) error {
 	err := c.require(Access{Action: c.route.action, Job: other, Definition: j})
 	if refused, ok := errors.AsType[problem](err); ok {
-		refused.Errors = []fieldProblem{{field, reason}}
+		refused.Errors = []apijson.FieldProblem{{Field: field, Detail: reason}}
 		refused.Detail = field + " " + reason
 		return refused
 	}

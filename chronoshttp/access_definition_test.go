@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -75,7 +76,7 @@ func TestDefinitionThatUsesOtherJobs(t *testing.T) {
 				}
 				p := got.problem(http.StatusForbidden, codeForbidden, fields[definition])
 				equal(t, "the text names the field", strings.HasPrefix(p.Detail, fields[definition]), true)
-				equal(t, "version", decode[jobJSON](r.get(base+"/jobs/billing/mine")).Version, before)
+				equal(t, "version", decode[apijson.Job](r.get(base+"/jobs/billing/mine")).Version, before)
 			}
 		}
 	})
@@ -209,7 +210,7 @@ func TestHandlerThatTheNodeLacksBelongsToTheJobOfItsName(t *testing.T) {
 					usable = append(usable, handler)
 				}
 			}
-			equal(t, "usable and shown on "+node, fmt.Sprint(usable, decode[clusterJSON](r.get(base + "/cluster")).Members[1].Handlers), want)
+			equal(t, "usable and shown on "+node, fmt.Sprint(usable, decode[apijson.Cluster](r.get(base + "/cluster")).Members[1].Handlers), want)
 			r.call("PUT", base+"/jobs/mail", `{"definition": {"handler": "mail"}}`).want(http.StatusForbidden)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -230,19 +231,19 @@ func TestCallerWithOwnJobsSeesThem(t *testing.T) {
 		}
 		r.pass(5 * time.Second)
 		own := r.as(allowing(func(a Access) bool { return a.Job == "" || ofBilling(a) }))
-		sum := decode[summaryJSON](own.get(base + "/jobs:summary?limit=1"))
+		sum := decode[apijson.Summary](own.get(base + "/jobs:summary?limit=1"))
 		equal(t, "summary", [4]int{sum.Total, sum.Failing, sum.Overdue, len(sum.Items)}, [4]int{2, 2, 2, 1})
-		equal(t, "jobs", len(decode[jobsJSON](own.get(base+"/jobs")).Items), 2)
-		equal(t, "changes", len(decode[changesJSON](own.get(base+"/changes")).Items), 2)
-		equal(t, "counts", decode[countsJSON](own.get(base+"/executions:counts")).Failed, countJSON{Count: 2})
-		equal(t, "errors", decode[errorGroupsJSON](own.get(base + "/executions:errors")).Items[0].Count, 2)
-		equal(t, "simulated jobs", len(decode[simulationJSON](own.call("POST", base+"/simulate", nil)).Jobs), 2)
-		first := decode[executionsJSON](own.get(base + "/executions?limit=1"))
-		rest := decode[executionsJSON](own.get(base + "/executions?limit=1&cursor=" + first.NextCursor))
+		equal(t, "jobs", len(decode[apijson.Jobs](own.get(base+"/jobs")).Items), 2)
+		equal(t, "changes", len(decode[apijson.Changes](own.get(base+"/changes")).Items), 2)
+		equal(t, "counts", decode[apijson.Counts](own.get(base+"/executions:counts")).Failed, apijson.Count{Count: 2})
+		equal(t, "errors", decode[apijson.ErrorGroups](own.get(base + "/executions:errors")).Items[0].Count, 2)
+		equal(t, "simulated jobs", len(decode[apijson.Simulation](own.call("POST", base+"/simulate", nil)).Jobs), 2)
+		first := decode[apijson.Executions](own.get(base + "/executions?limit=1"))
+		rest := decode[apijson.Executions](own.get(base + "/executions?limit=1&cursor=" + first.NextCursor))
 		equal(t, "executions", [3]string{first.Items[0].Job, rest.Items[0].Job, rest.NextCursor}, [3]string{"billing/b", "billing/a", ""})
 
 		status := func(r *rig) string {
-			st := decode[clusterJSON](r.get(base + "/cluster"))
+			st := decode[apijson.Cluster](r.get(base + "/cluster"))
 			return fmt.Sprint(st.Partial, st.Overdue, st.OverdueJobs, slices.Sorted(slices.Values(st.Handlers)))
 		}
 		equal(t, "status", status(own), "true 2 [billing/a billing/b] [billing/a billing/b fails ok waits]")
@@ -283,9 +284,9 @@ func TestSessionOffersOnlyWhatConfigAllows(t *testing.T) {
 func (r *rig) withHiddenJob() (requests [][2]string) {
 	r.s.Func("hidden", chronos.Schedule{}, func(context.Context) error { return nil })
 	r.put(chronos.Job{ID: "mine", Follow: chronos.Follow{Job: "hidden"}})
-	parent := decode[executionJSON](r.call("POST", base+"/jobs/hidden:trigger", nil)).ID
+	parent := decode[apijson.Execution](r.call("POST", base+"/jobs/hidden:trigger", nil)).ID
 	r.pass(time.Second)
-	follower := decode[followersJSON](r.get(base + "/executions/" + parent + ":followers")).Items[0].ID
+	follower := decode[apijson.Followers](r.get(base + "/executions/" + parent + ":followers")).Items[0].ID
 	r.put(chronos.Job{ID: "mine"})
 	r.book("hidden", chronos.TriggerRequest{})
 	r.pass(time.Second)
@@ -317,7 +318,7 @@ func TestRefusedJobIsLeftOutAndLogged(t *testing.T) {
 			equal(t, got.what+" shows it", strings.Contains(string(got.body), `"hidden`), false)
 			equal(t, got.what+": lines", [2]int{strings.Count(log.String(), "DEBUG"), strings.Count(log.String(), "count=1 error=not-yours\n")}, [2]int{i + 1, i + 1})
 		}
-		equal(t, "its waiting triggers", decode[countsJSON](r.get(base+"/executions:counts?job=hidden")).Waiting.Count, 1)
+		equal(t, "its waiting triggers", decode[apijson.Counts](r.get(base+"/executions:counts?job=hidden")).Waiting.Count, 1)
 		stream.cancel()
 		equal(t, "the stream has ended, and shows it", [2]bool{stream.ended(), strings.Contains(stream.text.String(), `"hidden`)}, [2]bool{true, false})
 
@@ -362,7 +363,7 @@ func TestQuestionWithoutAnswerFailsTheRequest(t *testing.T) {
 			equal(t, req[0]+" "+req[1], w.Code, http.StatusGatewayTimeout)
 			equal(t, "the last question of "+req[1], asked[len(asked)-1], "hidden")
 		}
-		equal(t, "waiting triggers", decode[countsJSON](r.get(base+"/executions:counts")).Waiting.Count, 2)
+		equal(t, "waiting triggers", decode[apijson.Counts](r.get(base+"/executions:counts")).Waiting.Count, 2)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

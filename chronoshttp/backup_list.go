@@ -5,22 +5,13 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // listBackupsTimeout is how long a store may take for its list, unless it is known to be slow.
 const listBackupsTimeout = 20 * time.Second
-
-type storedBackupsJSON struct {
-	Items []storedBackupJSON `json:"items" doc:"newest first"`
-}
-
-type storedBackupJSON struct {
-	Name     string    `json:"name" doc:"its name in the store"`
-	Time     time.Time `json:"time" doc:"it has all that was acknowledged before this time"`
-	SetAside bool      `json:"set_aside" doc:"somebody has gone back to an older backup, so a new scheduler does not restore this one"`
-}
 
 // listBackups answers with the automatic backups that the scheduler's store has now.
 func listBackups(c *call) error {
@@ -41,9 +32,9 @@ func listBackups(c *call) error {
 			"advice", "check the address, credentials and permissions of the backup store")
 		return problem{Status: http.StatusBadGateway, Code: codeStoreFailed, Detail: "the store of the backups cannot be listed; the program's log says why"}
 	}
-	out := storedBackupsJSON{Items: []storedBackupJSON{}}
+	out := apijson.StoredBackups{Items: []apijson.StoredBackup{}}
 	for _, f := range files {
-		out.Items = append(out.Items, storedBackupJSON{Name: f.Name, Time: f.Time, SetAside: f.SetAside})
+		out.Items = append(out.Items, apijson.StoredBackup{Name: f.Name, Time: f.Time, SetAside: f.SetAside})
 	}
 	return c.send(out)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -41,8 +42,8 @@ func TestListBackups(t *testing.T) {
 			t.Cleanup(func() { _ = s.Close() })
 			return s
 		}
-		list := func(r *rig) []storedBackupJSON {
-			return decode[storedBackupsJSON](r.get(base + "/backups").want(http.StatusOK)).Items
+		list := func(r *rig) []apijson.StoredBackup {
+			return decode[apijson.StoredBackups](r.get(base + "/backups").want(http.StatusOK)).Items
 		}
 		writer := on(t, start(chronos.Backups{Store: dir, Interval: time.Minute}), anybody)
 		equal(t, "at first", len(list(writer)), 0)
@@ -54,7 +55,7 @@ func TestListBackups(t *testing.T) {
 
 		store := &hangingStore{Store: dir}
 		reader := on(t, start(chronos.Backups{Store: store, ReadOnly: true, Restore: &chronos.RestoreOptions{}}), anybody)
-		for _, got := range [][]storedBackupJSON{list(writer), list(reader)} {
+		for _, got := range [][]apijson.StoredBackup{list(writer), list(reader)} {
 			if len(got) != 2 || got[0].Name != newest.Name || !got[0].Time.Equal(newest.Newest) || !got[1].Time.Before(got[0].Time) {
 				t.Errorf("got %v; the newest is %+v", got, newest)
 			}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -64,5 +65,5 @@ func TestHalfABackup(t *testing.T) {
 // The error of a user's store may have a signed URL.
 func TestStatusOfBackupsHasNoErrorText(t *testing.T) {
 	st := showStatus(chronos.NodeStatus{Backup: &chronos.BackupStatus{Newest: epoch, Name: "b1", Err: errors.New("signature=secret")}})
-	equal(t, "backup", *st.Backup, backupJSON{Newest: epoch, Name: "b1", Failing: true})
+	equal(t, "backup", *st.Backup, apijson.Backup{Newest: epoch, Name: "b1", Failing: true})
 }

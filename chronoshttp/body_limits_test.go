@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestLargestPayloadInEachEncoding(t *testing.T) {
@@ -17,12 +18,12 @@ func TestLargestPayloadInEachEncoding(t *testing.T) {
 		value := `"` + text[2:] + `"`
 		check := func(id, want string) {
 			t.Helper()
-			equal(t, "same payload", *decode[payloadJSON](r.get(base + "/executions/" + id + ":payload")).Payload == want, true)
+			equal(t, "same payload", *decode[apijson.Payload](r.get(base + "/executions/" + id + ":payload")).Payload == want, true)
 		}
 		escaped := later + `"payload":"` + strings.Repeat(`\u0078`, len(text)) + `"}`
-		check(decode[executionJSON](r.call("POST", base+"/jobs/a:trigger", escaped).want(http.StatusAccepted)).ID, text)
+		check(decode[apijson.Execution](r.call("POST", base+"/jobs/a:trigger", escaped).want(http.StatusAccepted)).ID, text)
 		list := `{"triggers":[` + later + `"payload_json":` + value + `},` + later + `"payload_base64":"` + base64.StdEncoding.EncodeToString([]byte(text)) + `"}]}`
-		stored := decode[triggeredJSON](r.call("POST", base+"/jobs/a:trigger-all", list).want(http.StatusAccepted)).Executions
+		stored := decode[apijson.Triggered](r.call("POST", base+"/jobs/a:trigger-all", list).want(http.StatusAccepted)).Executions
 		check(stored[0].ID, value)
 		check(stored[1].ID, text)
 	})

@@ -5,15 +5,9 @@ import (
 	"math"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
-
-// changedJSON is the answer to a call for many executions.
-type changedJSON struct {
-	Count int `json:"count" doc:"how many executions the call has changed; a redrive counts each due time of a range, and a dismissal counts the range once"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
-}
 
 func cancelExecutions(c *call) error {
 	if err := c.recognizeRepeats(); err != nil {
@@ -63,7 +57,7 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	if err != nil {
 		return renameField(err, "Query", "query")
 	}
-	return c.send(changedJSON{Count: n, PayloadsHidden: c.payloadsHidden})
+	return c.send(apijson.Changed{Count: n, PayloadsHidden: c.payloadsHidden})
 }
 
 // bulkFilter reports whether a bulk call includes the executions of a job. It skips a job that the caller may not read, as a

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // book triggers a job for later.
@@ -33,7 +34,7 @@ func TestCancelAndRedriveMany(t *testing.T) {
 		r.book("b", chronos.TriggerRequest{Group: "bob"})
 		r.pass(time.Minute)
 		listed := func(query string) int {
-			return len(decode[executionsJSON](r.get(base + "/executions?" + query).want(http.StatusOK)).Items)
+			return len(decode[apijson.Executions](r.get(base + "/executions?" + query).want(http.StatusOK)).Items)
 		}
 		equal(t, "by group and by key", [2]int{listed("group=ann"), listed("key=k")}, [2]int{2, 1})
 		r.call("POST", base+"/executions:cancel", nil).problem(http.StatusBadRequest, codeInvalid, "query")
@@ -66,7 +67,7 @@ func (r *rig) statusOf(id string) chronos.Status {
 
 func (r *rig) changed(path string) int {
 	r.t.Helper()
-	return decode[changedJSON](r.call("POST", base+path, nil).want(http.StatusOK)).Count
+	return decode[apijson.Changed](r.call("POST", base+path, nil).want(http.StatusOK)).Count
 }
 
 // An Authorize that lets requests without a job pass, for lists, still protects the jobs of others.
@@ -162,7 +163,7 @@ func TestRedriveOfManyNeedsAccessForEachStatus(t *testing.T) {
 				continue
 			}
 			count := func() int {
-				return len(decode[executionsJSON](r.get(fmt.Sprintf("%s/executions?job=%s&status=%[2]s", base, status))).Items)
+				return len(decode[apijson.Executions](r.get(fmt.Sprintf("%s/executions?job=%s&status=%[2]s", base, status))).Items)
 			}
 			before := count()
 			r.call("POST", base+"/executions:redrive?labels=ends%3D"+string(status), nil).problem(http.StatusForbidden, codeForbidden, "")
@@ -182,7 +183,7 @@ func TestPayloadHasToBeAllowed(t *testing.T) {
 				got.problem(http.StatusForbidden, codeForbidden, "")
 				return
 			}
-			equal(t, "payload", *decode[payloadJSON](got.want(http.StatusOK)).Payload, "private")
+			equal(t, "payload", *decode[apijson.Payload](got.want(http.StatusOK)).Payload, "private")
 			for want, payload := range map[string][]byte{`{"payload":""}`: {}, `{}`: nil} {
 				equal(t, "answer", string(r.get(base+"/executions/"+r.book("a", chronos.TriggerRequest{Payload: payload})+":payload").body), want)
 			}

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // A route that changes many executions never ignores a filter, because it would then change more than its caller has
@@ -13,19 +15,11 @@ import (
 // isBulk reports whether a route changes all executions that its filters select. Such a route answers with their number.
 func (rt *route) isBulk() bool {
 	switch rt.result.(type) {
-	case changedJSON, canceledBackfillJSON:
+	case apijson.Changed, apijson.CanceledBackfill:
 		return true
 	}
 	return false
 }
-
-// A filterBody is the body of a bulk route, which has the route's filter.
-type filterBody interface {
-	filter() (name, value string)
-}
-
-func (b groupJSON) filter() (name, value string)          { return "group", b.Group }
-func (b cancelBackfillJSON) filter() (name, value string) { return "backfill", b.Backfill }
 
 // checkFilter refuses a value of a filter that states no condition.
 func (p param) checkFilter(value string) error {
@@ -75,12 +69,16 @@ func (c *call) checkFilters() error {
 
 // checkFilterIn refuses the decoded body of a bulk route if its filter is empty.
 func (c *call) checkFilterIn(body any) error {
-	b, hasFilter := body.(filterBody)
-	if !hasFilter || !c.route.isBulk() {
+	if !c.route.isBulk() {
 		return nil
 	}
-	name, value := b.filter()
-	return param{name: name}.checkFilter(value)
+	switch b := body.(type) {
+	case *apijson.Group:
+		return param{name: "group"}.checkFilter(b.Group)
+	case *apijson.CancelBackfill:
+		return param{name: "backfill"}.checkFilter(b.Backfill)
+	}
+	return nil
 }
 
 // refuseBody refuses a request whose body has content. Some clients send {} or null with every POST.

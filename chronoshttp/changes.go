@@ -4,28 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"iter"
-	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
-
-// jobChangeJSON is one change of a job.
-type jobChangeJSON struct {
-	Kind    chronos.EventKind `json:"kind" doc:"job.put, job.deleted, job.paused or job.resumed; without the parameter job also restored, for the restore of a backup, and erased"`
-	At      time.Time         `json:"at" doc:"when it was committed"`
-	Job     string            `json:"job" doc:"which job; empty for a restore and an erasure"`
-	Erased  int               `json:"erased,omitempty" doc:"how many executions an erasure has removed"`
-	Version uint64            `json:"version" doc:"of the job, after the change"`
-	Actor   string            `json:"actor,omitempty" doc:"who asked for it; chronos: a policy of the job"`
-	Note    string            `json:"note,omitempty" doc:"and why"`
-}
-
-// changesJSON is a page of them.
-type changesJSON struct {
-	Recorded   bool            `json:"recorded" doc:"false: changes are recorded from feature level 4 on, and the cluster does not use that yet"`
-	Items      []jobChangeJSON `json:"items" doc:"newest first"`
-	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-}
 
 // listChanges lists who changed jobs.
 func listChanges(c *call) error {
@@ -33,7 +15,7 @@ func listChanges(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := changesJSON{Recorded: true, Items: []jobChangeJSON{}}
+	out := apijson.Changes{Recorded: true, Items: []apijson.JobChange{}}
 	last := ""
 	list := func(after chronos.JobChange, n int) iter.Seq2[chronos.JobChange, error] {
 		return c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: cmp.Or(after.ID, c.param("cursor")), Limit: n})
@@ -54,7 +36,7 @@ func listChanges(c *call) error {
 			break
 		}
 		last = change.ID
-		out.Items = append(out.Items, jobChangeJSON{
+		out.Items = append(out.Items, apijson.JobChange{
 			Kind: change.Kind, At: change.At, Job: change.Job, Erased: change.Erased, Version: change.Version, Actor: change.Actor, Note: change.Note,
 		})
 	}

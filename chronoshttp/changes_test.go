@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -16,7 +17,7 @@ func TestListChanges(t *testing.T) {
 			c.MaxLevel = raftfsm.Level2
 		})
 		open(t, func(t *testing.T, r *rig) {
-			if before := decode[changesJSON](r.get(base + "/changes").want(http.StatusOK)); before.Recorded || before.Items == nil {
+			if before := decode[apijson.Changes](r.get(base + "/changes").want(http.StatusOK)); before.Recorded || before.Items == nil {
 				t.Errorf("below feature level 4: %+v", before)
 			}
 		})
@@ -26,8 +27,8 @@ func TestListChanges(t *testing.T) {
 		r.call("POST", base+"/jobs/a:pause", `{"note": "for lunch"}`).want(http.StatusOK)
 		r.pass(1)
 		r.call("DELETE", base+"/jobs/a", "").want(http.StatusNoContent)
-		first := decode[changesJSON](r.get(base + "/changes?limit=1").want(http.StatusOK))
-		rest := decode[changesJSON](r.get(base + "/changes?job=a&cursor=" + first.NextCursor).want(http.StatusOK))
+		first := decode[apijson.Changes](r.get(base + "/changes?limit=1").want(http.StatusOK))
+		rest := decode[apijson.Changes](r.get(base + "/changes?job=a&cursor=" + first.NextCursor).want(http.StatusOK))
 		if !first.Recorded || len(first.Items) != 1 || first.Items[0].Kind != chronos.EventJobDeleted || first.Items[0].Actor != "ann" {
 			t.Errorf("the newest: %+v", first.Items)
 		}

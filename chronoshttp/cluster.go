@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 func clusterStatus(c *call) error { return c.send(c.readableStatus()) }
 
 // readableStatus returns the status of the node, without what it says of jobs that the caller may not read.
-func (c *call) readableStatus() clusterJSON {
+func (c *call) readableStatus() apijson.Cluster {
 	st := c.sched().Status()
 	st.Waiting = withFewKeys(st.Waiting, c.h.limits.keys)
 	out := showStatus(st)
@@ -24,7 +25,7 @@ func (c *call) readableStatus() clusterJSON {
 	if out.Partial {
 		out.Overdue = len(out.OverdueJobs)
 		out.NextDue = time.Time{}
-		out.Waiting = []backlogJSON{}
+		out.Waiting = []apijson.Backlog{}
 		if r := out.Restored; r != nil {
 			r.Missed = 0
 			r.Lost = 0

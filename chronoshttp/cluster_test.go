@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -12,8 +13,8 @@ import (
 func TestDeadLeaderIsStale(t *testing.T) {
 	testrig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *testrig.Cluster) {
 		alive := []string{"a", "b", "c"}
-		status := func() clusterJSON {
-			return decode[clusterJSON](on(t, c.Nodes[alive[0]], anybody).get(base + "/cluster"))
+		status := func() apijson.Cluster {
+			return decode[apijson.Cluster](on(t, c.Nodes[alive[0]], anybody).get(base + "/cluster"))
 		}
 		time.Sleep(3 * time.Second)
 		for _, hasMajority := range []bool{true, false} {

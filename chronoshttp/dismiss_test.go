@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestDismiss(t *testing.T) {
@@ -15,10 +16,10 @@ func TestDismiss(t *testing.T) {
 		xs := r.triggerAll("a", chronos.TriggerRequest{}, chronos.TriggerRequest{}, chronos.TriggerRequest{At: epoch.AddDate(0, 0, 1)})
 		r.triggerAll("secret", chronos.TriggerRequest{})
 		count := func(dismissed string) [2]int {
-			n := decode[countsJSON](r.get(base + "/executions:counts?dismissed=" + dismissed).want(http.StatusOK))
+			n := decode[apijson.Counts](r.get(base + "/executions:counts?dismissed=" + dismissed).want(http.StatusOK))
 			return [2]int{n.Failed.Count, n.Waiting.Count}
 		}
-		x := decode[executionJSON](r.call("POST", base+"/executions/"+xs[1].ID+":dismiss", nil).want(http.StatusOK))
+		x := decode[apijson.Execution](r.call("POST", base+"/executions/"+xs[1].ID+":dismiss", nil).want(http.StatusOK))
 		equal(t, "dismissed by", x.DismissedBy, "ann")
 		equal(t, "dismissed", count("true"), [2]int{1, 0})
 		equal(t, "the others", count("false"), [2]int{2, 1})
@@ -37,7 +38,7 @@ func TestDismiss(t *testing.T) {
 		const all = base + "/executions:dismiss?stage=failed"
 		without(func(a Access) bool { return a.Job == "secret" && a.Action != ActionRead }).call("POST", all, nil).want(http.StatusForbidden)
 		team := without(func(a Access) bool { return a.Job == "secret" || a.Job == AllJobs })
-		equal(t, "changed", decode[changedJSON](team.call("POST", all, nil).want(http.StatusOK)).Count, 1)
+		equal(t, "changed", decode[apijson.Changed](team.call("POST", all, nil).want(http.StatusOK)).Count, 1)
 		equal(t, "left", count("false"), [2]int{1, 1})
 	})
 }

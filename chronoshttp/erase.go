@@ -4,13 +4,14 @@ import (
 	"net/http"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var eraseRoutes = []route{
 	{
 		method: "POST", path: base + "/groups:erase", action: ActionErase, name: "eraseGroup",
 		doc:    "Cancel and remove the executions of one group in every job, with all their data; only if the program allows that",
-		header: []param{headerRequestID}, body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: eraseGroup,
+		header: []param{headerRequestID}, body: apijson.Group{}, status: http.StatusOK, result: apijson.Changed{}, run: eraseGroup,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:erase", action: ActionErase, name: "eraseJob",
@@ -24,7 +25,7 @@ func eraseGroup(c *call) error {
 	if err := c.requireForCluster(); err != nil {
 		return err
 	}
-	var body groupJSON
+	var body apijson.Group
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -36,7 +37,7 @@ func eraseGroup(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(changedJSON{Count: n})
+	return c.send(apijson.Changed{Count: n})
 }
 
 func eraseJob(c *call) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -17,28 +18,6 @@ const (
 	writeTimeout  = 30 * time.Second // who reads nothing for so long is gone
 	reconnectText = "retry: 2000\n\n"
 )
-
-// eventJSON is the data of an event of the stream.
-type eventJSON struct {
-	Kind      chronos.EventKind `json:"kind" doc:"what happened; the name of the event, too"`
-	At        time.Time         `json:"at" doc:"when it was committed; of job.overdue: when the job had to have succeeded"`
-	Job       string            `json:"job" doc:"to which job"`
-	Version   uint64            `json:"version,omitempty" doc:"of the job, for job events"`
-	Execution *executionJSON    `json:"execution,omitempty" doc:"for execution events; without output"`
-}
-
-// resetJSON is the data of a reset event: there were events that this stream does
-// not have, so the reader reads anew what it shows.
-type resetJSON struct {
-	Reason  string `json:"reason" doc:"reconnected: events after Last-Event-ID are not known any more; dropped: the reader was too slow"`
-	Dropped int    `json:"dropped,omitempty" doc:"how many events are missing, if that is known"`
-}
-
-// beatJSON is the data of a beat event, which says nothing but that the stream is
-// alive.
-type beatJSON struct {
-	Now time.Time `json:"now" doc:"the clock of the node that answers"`
-}
 
 // stream is one connection that events are written to.
 type stream struct {
@@ -108,7 +87,7 @@ func (s *stream) begin() error {
 // that it still learns the ID from which it can resume the stream.
 func (s *stream) sendStatus() error {
 	if !s.canRead("") {
-		return s.event(s.id, "beat", beatJSON{time.Now().UTC()})
+		return s.event(s.id, "beat", apijson.Beat{Now: time.Now().UTC()})
 	}
 	return s.event(s.id, "status", s.readableStatus())
 }
@@ -142,7 +121,7 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 				return
 			}
 			s.readable = ledger.Memo{}
-			err = s.event("", "beat", beatJSON{time.Now().UTC()})
+			err = s.event("", "beat", apijson.Beat{Now: time.Now().UTC()})
 		case <-s.h.closed.Done():
 			return
 		case <-s.r.Context().Done():
@@ -161,10 +140,10 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 		s.id = ev.Cursor
 	}
 	if ev.Kind == chronos.EventGap {
-		return s.event(s.id, "reset", resetJSON{Reason: "reconnected"})
+		return s.event(s.id, "reset", apijson.Reset{Reason: "reconnected"})
 	}
 	if ev.Dropped > 0 {
-		reset := resetJSON{Reason: "dropped"}
+		reset := apijson.Reset{Reason: "dropped"}
 		if s.canRead(AllJobs) {
 			reset.Dropped = ev.Dropped
 		}
@@ -175,7 +154,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 	if (s.onlyJob != "" && s.onlyJob != ev.Job) || !s.canRead(ev.Job) {
 		return nil
 	}
-	out := eventJSON{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}
+	out := apijson.Event{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}
 	if ev.Execution != nil {
 		x := showExecution(*ev.Execution, false)
 		out.Execution = &x

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -119,7 +120,7 @@ func TestEvents(t *testing.T) {
 		r.pass(100 * time.Millisecond)
 		equal(t, "all", all.names(), "status job.put job.put execution.created execution.assigned execution.ended")
 		equal(t, "one", one.names(), "status job.put")
-		var ev eventJSON
+		var ev apijson.Event
 		all.last(&ev)
 		if ev.Job != "a" || ev.Execution == nil || ev.Execution.Status != chronos.StatusSucceeded || ev.Execution.Output != nil {
 			t.Errorf("%+v", ev)
@@ -139,7 +140,7 @@ func TestEventsReset(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		l := r.listen("/events", nil, "Last-Event-ID", "local-1-7")
 		equal(t, "events", l.names(), "reset")
-		var reset resetJSON
+		var reset apijson.Reset
 		l.last(&reset)
 		equal(t, "reason", reset.Reason, "reconnected")
 		l.cancel()
@@ -244,7 +245,7 @@ func TestEventsStatus(t *testing.T) {
 		go func() { done <- s.Run(ctx) }()
 		r.pass(1500 * time.Millisecond)
 		equal(t, "events", l.names(), "status status")
-		var st clusterJSON
+		var st apijson.Cluster
 		l.last(&st)
 		equal(t, "running", st.Running, true)
 		cancel()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -18,25 +19,6 @@ const (
 
 var paramBound = param{name: "up_to", kind: "integer", doc: "where counting stops; 1 to 10000000, by default 10000"}
 
-// countJSON is a number of executions.
-type countJSON struct {
-	Count   int  `json:"count" doc:"how many there are"`
-	IsFloor bool `json:"count_is_floor,omitempty" doc:"there may be more: counting has stopped at up_to or, for one job, after ten times as many executions of other jobs"`
-}
-
-// countsJSON counts executions by stage.
-type countsJSON struct {
-	Waiting   countJSON `json:"waiting" doc:"pending, and no attempt has failed"`
-	Running   countJSON `json:"running" doc:"a node runs them"`
-	Retrying  countJSON `json:"retrying" doc:"pending after an attempt that failed or was lost"`
-	Failed    countJSON `json:"failed" doc:"failed, timed out or lost"`
-	Succeeded countJSON `json:"succeeded" doc:"ended with success"`
-	Other     countJSON `json:"other" doc:"canceled, terminated, skipped, missed or dropped"`
-	At        time.Time `json:"at" doc:"when counting began; as ended_to of a redrive, it leaves out what fails later"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
-}
-
 // countExecutions answers with the number of executions in each stage. Unfinished executions have no end, so they
 // are counted whatever ends the request asks for.
 func countExecutions(c *call) error {
@@ -44,14 +26,14 @@ func countExecutions(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := countsJSON{At: time.Now().UTC()}
+	out := apijson.Counts{At: time.Now().UTC()}
 	ctx := c.ctx
 	mayPass := passedPerCounted * bound
 	if !c.canRead(AllJobs) { // a count that stops early would reveal that other jobs have many executions
 		ctx = c.onlyReadable()
 		mayPass = 0
 	}
-	for stage, into := range map[chronos.Stage]*countJSON{
+	for stage, into := range map[chronos.Stage]*apijson.Count{
 		chronos.StageWaiting: &out.Waiting, chronos.StageRunning: &out.Running, chronos.StageRetrying: &out.Retrying,
 		chronos.StageFailed: &out.Failed, chronos.StageSucceeded: &out.Succeeded, chronos.StageOther: &out.Other,
 	} {
@@ -96,29 +78,10 @@ func (c *call) boundedQuery() (q chronos.Query, bound int, err error) {
 }
 
 // countUpTo counts the executions of a query, and finds out whether there are more than bound.
-func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound int) (countJSON, error) {
+func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound int) (apijson.Count, error) {
 	q.Limit = bound + 1
 	n, err := c.sched().CountExecutions(ctx, q)
-	return countJSON{Count: min(n, bound), IsFloor: n > bound}, err
-}
-
-// errorGroupJSON stands for executions with similar errors.
-type errorGroupJSON struct {
-	Pattern  string        `json:"pattern" doc:"their error, with * for numbers, IDs and addresses, and @name for a name; the parameter error_group selects by it"`
-	Count    int           `json:"count" doc:"how many executions"`
-	Jobs     int           `json:"jobs" doc:"of how many jobs"`
-	FirstEnd time.Time     `json:"first_end,omitzero" doc:"the earliest of their ends"`
-	LastEnd  time.Time     `json:"last_end,omitzero" doc:"the latest"`
-	Example  executionJSON `json:"example" doc:"the one with the newest due time"`
-}
-
-// errorGroupsJSON are the largest groups of errors.
-type errorGroupsJSON struct {
-	Items   []errorGroupJSON `json:"items" doc:"largest first; as many as limit allows"`
-	Groups  int              `json:"groups" doc:"how many groups were found, including those beyond limit"`
-	IsFloor bool             `json:"count_is_floor,omitempty" doc:"only the newest up_to executions were read, at most 25000, so there may be more in each group, and more groups"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
+	return apijson.Count{Count: min(n, bound), IsFloor: n > bound}, err
 }
 
 // listErrorGroups answers with executions grouped by their errors.
@@ -144,9 +107,9 @@ func listErrorGroups(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := errorGroupsJSON{Items: []errorGroupJSON{}, Groups: len(groups), IsFloor: all.IsFloor, PayloadsHidden: c.payloadsHidden}
+	out := apijson.ErrorGroups{Items: []apijson.ErrorGroup{}, Groups: len(groups), IsFloor: all.IsFloor, PayloadsHidden: c.payloadsHidden}
 	for _, g := range groups[:min(limit, len(groups))] {
-		out.Items = append(out.Items, errorGroupJSON{
+		out.Items = append(out.Items, apijson.ErrorGroup{
 			Pattern: g.Pattern, Count: g.Count, Jobs: len(g.Jobs), FirstEnd: g.FirstEnd, LastEnd: g.LastEnd, Example: showExecution(g.Example, false),
 		})
 	}

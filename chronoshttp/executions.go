@@ -9,19 +9,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
-
-// executionsJSON is a page of the ledger.
-type executionsJSON struct {
-	Items      []executionJSON `json:"items" doc:"newest due instant first"`
-	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-
-	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none since feature level 6"`
-	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is left out: the cluster does not use feature level 6 yet, or the caller may not read all jobs and names no existing one"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
-}
 
 // executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go
 // into the context of the call.
@@ -117,7 +107,7 @@ func listExecutions(c *call) error {
 		return err
 	}
 	node := c.param("node")
-	out := executionsJSON{Items: []executionJSON{}}
+	out := apijson.Executions{Items: []apijson.Execution{}}
 	if err := c.addPruned(&out, q); err != nil {
 		return err
 	}
@@ -176,7 +166,7 @@ func getExecution(c *call) error {
 			return err
 		}
 		for _, step := range steps {
-			out.Steps = append(out.Steps, stepJSON(step))
+			out.Steps = append(out.Steps, apijson.Step(step))
 		}
 	}
 	var logs []chronos.AttemptLog
@@ -213,15 +203,9 @@ func cancelExecution(c *call) error {
 
 func terminateExecution(c *call) error { return c.sendExecutionAfter(c.sched().Terminate(c.ctx, c.id)) }
 
-// redriveJSON is the body of a redrive.
-type redriveJSON struct {
-	StartOver   bool `json:"start_over,omitempty" doc:"remove its checkpoint or steps, and start from the beginning; by default it continues from there"`
-	FailedSteps bool `json:"failed_steps,omitempty" doc:"repeat all steps that have failed, even one whose fallback has succeeded; needs feature level 9; excludes start_over"`
-}
-
 // redriveExecution runs an ended execution again, and answers with the execution that will run.
 func redriveExecution(c *call) error {
-	var body redriveJSON
+	var body apijson.Redrive
 	if err := c.readBody(&body); err != nil {
 		return err
 	}

@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func rows(a *reply) (out []string) {
 	a.t.Helper()
-	for _, x := range decode[executionsJSON](a.want(http.StatusOK)).Items {
+	for _, x := range decode[apijson.Executions](a.want(http.StatusOK)).Items {
 		out = append(out, x.ID)
 	}
 	return out
@@ -38,7 +39,7 @@ func TestListExecutions(t *testing.T) {
 		for {
 			page := r.get(base + "/executions?limit=3&cursor=" + url.QueryEscape(next))
 			paged = append(paged, rows(page)...)
-			if next = decode[executionsJSON](page).NextCursor; next == "" {
+			if next = decode[apijson.Executions](page).NextCursor; next == "" {
 				break
 			}
 		}
@@ -71,7 +72,7 @@ func TestListExecutions(t *testing.T) {
 		r.get(base+"/executions?cursor=x").problem(http.StatusBadRequest, codeInvalid, "cursor")
 		r.get(base+"/executions?job=-").problem(http.StatusBadRequest, codeInvalid, "")
 
-		x := decode[executionJSON](r.get(base + "/executions/" + url.PathEscape(all[len(all)-1])).want(http.StatusOK))
+		x := decode[apijson.Execution](r.get(base + "/executions/" + url.PathEscape(all[len(all)-1])).want(http.StatusOK))
 		if x.Job != "a" || x.Status != chronos.StatusSucceeded || !x.Final || x.Output == nil || *x.Output != "got " || len(x.Attempts) != 1 {
 			t.Errorf("%+v", x)
 		}
@@ -83,11 +84,11 @@ func TestListExecutions(t *testing.T) {
 func TestTrigger(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "job", Payload: []byte("own")})
-		trigger := func(body any, headers ...string) executionJSON {
+		trigger := func(body any, headers ...string) apijson.Execution {
 			t.Helper()
-			x := decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", body, headers...).want(http.StatusAccepted))
+			x := decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", body, headers...).want(http.StatusAccepted))
 			r.pass(time.Second)
-			return decode[executionJSON](r.get(base + "/executions/" + x.ID).want(http.StatusOK))
+			return decode[apijson.Execution](r.get(base + "/executions/" + x.ID).want(http.StatusOK))
 		}
 		first := trigger(`{"payload": "other", "note": "why"}`, "Idempotency-Key", "k1")
 		if *first.Output != "got other" || first.Note != "why" || first.Actor != "ann" || first.Key != "k1" || first.Origin != chronos.OriginTrigger {
@@ -103,7 +104,7 @@ func TestTrigger(t *testing.T) {
 
 		r.put(chronos.Job{ID: "busy", Handler: "waits"})
 		r.call("POST", base+"/jobs/busy:trigger", nil).want(http.StatusAccepted)
-		skipped := decode[executionJSON](r.call("POST", base+"/jobs/busy:trigger", nil).want(http.StatusAccepted))
+		skipped := decode[apijson.Execution](r.call("POST", base+"/jobs/busy:trigger", nil).want(http.StatusAccepted))
 		equal(t, "second", skipped.Status, chronos.StatusSkipped)
 		equal(t, "reason", skipped.Reason, chronos.ReasonOverlap)
 	})
@@ -114,22 +115,22 @@ func TestCancelTerminateRedrive(t *testing.T) {
 		r.put(chronos.Job{ID: "busy", Handler: "waits", Overlap: chronos.OverlapAllowAll})
 		r.put(chronos.Job{ID: "bad", Handler: "fails"})
 		start := func(job string) string {
-			id := decode[executionJSON](r.call("POST", base+"/jobs/"+job+":trigger", nil).want(http.StatusAccepted)).ID
+			id := decode[apijson.Execution](r.call("POST", base+"/jobs/"+job+":trigger", nil).want(http.StatusAccepted)).ID
 			r.pass(time.Second)
 			return base + "/executions/" + url.PathEscape(id)
 		}
 		x := start("busy")
-		equal(t, "started", decode[executionJSON](r.get(x)).Status, chronos.StatusRunning)
+		equal(t, "started", decode[apijson.Execution](r.get(x)).Status, chronos.StatusRunning)
 		r.call("POST", x+":cancel", nil).want(http.StatusOK)
 		r.pass(time.Second)
-		equal(t, "canceled", decode[executionJSON](r.get(x)).Status, chronos.StatusCanceled)
+		equal(t, "canceled", decode[apijson.Execution](r.get(x)).Status, chronos.StatusCanceled)
 		x = start("busy")
-		equal(t, "terminated", decode[executionJSON](r.call("POST", x+":terminate", nil).want(http.StatusOK)).Status, chronos.StatusTerminated)
+		equal(t, "terminated", decode[apijson.Execution](r.call("POST", x+":terminate", nil).want(http.StatusOK)).Status, chronos.StatusTerminated)
 		x = start("bad")
-		equal(t, "failed", decode[executionJSON](r.get(x)).Status, chronos.StatusFailed)
+		equal(t, "failed", decode[apijson.Execution](r.get(x)).Status, chronos.StatusFailed)
 		r.call("POST", x+":redrive", nil).want(http.StatusOK)
 		r.pass(time.Second)
-		equal(t, "attempts", decode[executionJSON](r.get(x)).Attempt, 2)
+		equal(t, "attempts", decode[apijson.Execution](r.get(x)).Attempt, 2)
 		saves := func(ctx context.Context, _ chronos.Execution) error {
 			slog.New(chronos.NewLogHandler(io.Discard, func(io.Writer) slog.Handler { return slog.DiscardHandler })).InfoContext(ctx, "discarded")
 			slog.New(chronos.NewLogHandler(io.Discard, func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) })).InfoContext(ctx, "begun")
@@ -146,15 +147,15 @@ func TestCancelTerminateRedrive(t *testing.T) {
 		r.put(chronos.Job{ID: "long", Handler: "saves"})
 		x = start("long")
 		r.pass(5 * time.Second)
-		equal(t, "log", decode[executionJSON](r.get(x)).Attempts[0].Log, "time=2000-01-01T00:00:05.000Z level=INFO msg=begun\n")
-		equal(t, "progress", *decode[executionJSON](r.get(x)).Progress, progressJSON{Done: 1, Total: 2, At: epoch.Add(8 * time.Second)})
-		equal(t, "checkpoint", decode[executionJSON](r.get(x)).HasCheckpoint, true)
+		equal(t, "log", decode[apijson.Execution](r.get(x)).Attempts[0].Log, "time=2000-01-01T00:00:05.000Z level=INFO msg=begun\n")
+		equal(t, "progress", *decode[apijson.Execution](r.get(x)).Progress, apijson.Progress{Done: 1, Total: 2, At: epoch.Add(8 * time.Second)})
+		equal(t, "checkpoint", decode[apijson.Execution](r.get(x)).HasCheckpoint, true)
 		r.call("POST", x+":redrive", `{"start_over": true}`).want(http.StatusOK)
 		r.pass(5 * time.Second)
-		equal(t, "started over", decode[executionJSON](r.get(x)).Status, chronos.StatusFailed)
+		equal(t, "started over", decode[apijson.Execution](r.get(x)).Status, chronos.StatusFailed)
 		r.call("POST", x+":redrive", nil).want(http.StatusOK)
 		r.pass(5 * time.Second)
-		equal(t, "continued", decode[executionJSON](r.get(x)).Status, chronos.StatusSucceeded)
+		equal(t, "continued", decode[apijson.Execution](r.get(x)).Status, chronos.StatusSucceeded)
 		x = start("busy")
 		r.call("POST", x+":redrive", nil).problem(http.StatusConflict, codeConflict, "")
 		r.call("POST", base+"/executions/busy:none:cancel", nil).problem(http.StatusNotFound, codeNotFound, "")
@@ -169,24 +170,24 @@ func TestBackfill(t *testing.T) {
 			return r.call("POST", base+"/jobs/job:backfill", body, headers...)
 		}
 		body := `{"from": "2000-01-01T00:02:00Z", "to": "2000-01-01T00:04:00Z", "note": "again"}`
-		plan := decode[backfilledJSON](fill(strings.Replace(body, "{", `{"dry_run": true, `, 1)).want(http.StatusAccepted))
+		plan := decode[apijson.Backfilled](fill(strings.Replace(body, "{", `{"dry_run": true, `, 1)).want(http.StatusAccepted))
 		if plan.Count != 3 || len(plan.Due) != 3 || plan.ID != "" {
 			t.Errorf("the dry run answers %+v", plan)
 		}
-		equal(t, "count", decode[backfilledJSON](fill(body, "Idempotency-Key", "k").want(http.StatusAccepted)).Count, 3)
+		equal(t, "count", decode[apijson.Backfilled](fill(body, "Idempotency-Key", "k").want(http.StatusAccepted)).Count, 3)
 		fill(body, "Idempotency-Key", "k").want(http.StatusAccepted)
 		r.pass(time.Minute)
 		equal(t, "rows", len(rows(r.get(base+"/executions?origin=backfill"))), 3)
-		made := decode[backfilledJSON](fill(strings.Replace(body, "{", `{"track": true, `, 1)).want(http.StatusAccepted))
+		made := decode[apijson.Backfilled](fill(strings.Replace(body, "{", `{"track": true, `, 1)).want(http.StatusAccepted))
 		r.pass(time.Minute)
-		all := decode[backfillsJSON](r.get(base + "/jobs/job:backfills").want(http.StatusOK)).Items
+		all := decode[apijson.Backfills](r.get(base + "/jobs/job:backfills").want(http.StatusOK)).Items
 		if len(all) != 2 || all[0].ID != made.ID || all[0].Succeeded != 3 || all[0].Actor != "ann" {
 			t.Errorf("backfill %s: %+v", made.ID, all)
 		}
 		cancel := func(id string) *reply {
 			return r.call("POST", base+"/jobs/job:cancel-backfill", `{"backfill": "`+id+`", "started": true}`)
 		}
-		equal(t, "canceled", decode[canceledBackfillJSON](cancel(made.ID).want(http.StatusOK)).Count, 0)
+		equal(t, "canceled", decode[apijson.CanceledBackfill](cancel(made.ID).want(http.StatusOK)).Count, 0)
 		cancel("other").problem(http.StatusNotFound, codeNotFound, "")
 		fill(`{"to": "2000-01-01T00:04:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "from")
 		fill(`{"from": "2000-01-01T00:02:00Z", "to": "2000-01-01T00:01:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "to")
@@ -200,17 +201,17 @@ func TestVersions(t *testing.T) {
 		put(`{"definition": {"handler": "ok", "labels": {"a.b": "1", "c": "2"}, "retry": {"max_attempts": 3}}}`)
 		put(`{"note": "faster", "definition": {"handler": "ok", "schedule": "@every 1m0s", "labels": {"a.b": "9"}, "retry": {"max_attempts": 5}}}`)
 		put(`{"definition": {"handler": "fails", "payload": "x"}}`)
-		all := decode[versionsJSON](r.get(base + "/jobs/job:versions").want(http.StatusOK)).Items
+		all := decode[apijson.Versions](r.get(base + "/jobs/job:versions").want(http.StatusOK)).Items
 		if len(all) != 3 || all[0].Number != 3 || all[1].Note != "faster" || all[2].Actor != "ann" {
 			t.Errorf("%+v", all)
 		}
-		page := decode[versionsJSON](r.get(base + "/jobs/job:versions?limit=2").want(http.StatusOK))
+		page := decode[apijson.Versions](r.get(base + "/jobs/job:versions?limit=2").want(http.StatusOK))
 		equal(t, "cursor", page.NextCursor, "2")
-		page = decode[versionsJSON](r.get(base + "/jobs/job:versions?limit=2&cursor=2").want(http.StatusOK))
+		page = decode[apijson.Versions](r.get(base + "/jobs/job:versions?limit=2&cursor=2").want(http.StatusOK))
 		if len(page.Items) != 1 || page.Items[0].Number != 1 || page.NextCursor != "" {
 			t.Errorf("%+v", page)
 		}
-		diff := decode[diffJSON](r.get(base + "/jobs/job:diff?from=1&to=2").want(http.StatusOK))
+		diff := decode[apijson.Diff](r.get(base + "/jobs/job:diff?from=1&to=2").want(http.StatusOK))
 		var got []string
 		for _, c := range diff.Changes {
 			got = append(got, c.Field)
@@ -222,21 +223,21 @@ func TestVersions(t *testing.T) {
 		if c := diff.Changes[3]; c.Before != nil || c.After != "@every 1m0s" {
 			t.Errorf("%+v", c)
 		}
-		equal(t, "none", len(decode[diffJSON](r.get(base+"/jobs/job:diff?from=2&to=2")).Changes), 0)
+		equal(t, "none", len(decode[apijson.Diff](r.get(base+"/jobs/job:diff?from=2&to=2")).Changes), 0)
 		r.get(base+"/jobs/job:diff?from=1").problem(http.StatusBadRequest, codeInvalid, "to")
 		r.get(base+"/jobs/job:diff?from=x&to=1").problem(http.StatusBadRequest, codeInvalid, "from")
 		r.get(base+"/jobs/job:diff?from=1&to=9").problem(http.StatusNotFound, codeNotFound, "")
 
 		back := r.call("POST", base+"/jobs/job:rollback", `{"version": 1}`).want(http.StatusOK)
 		equal(t, "ETag", back.header.Get("ETag"), `"4"`)
-		equal(t, "handler", decode[jobJSON](back).Definition.Handler, "ok")
-		equal(t, "said so", decode[versionsJSON](r.get(base + "/jobs/job:versions")).Items[0].RolledBackTo, 1)
+		equal(t, "handler", decode[apijson.Job](back).Definition.Handler, "ok")
+		equal(t, "said so", decode[apijson.Versions](r.get(base + "/jobs/job:versions")).Items[0].RolledBackTo, 1)
 		r.call("POST", base+"/jobs/job:rollback", `{}`).problem(http.StatusBadRequest, codeInvalid, "version")
 		r.call("POST", base+"/jobs/job:rollback", `{"version": 77}`).problem(http.StatusNotFound, codeNotFound, "")
 
 		r.call("DELETE", base+"/jobs/job", nil).want(http.StatusNoContent)
 		put(`{"definition": {"handler": "ok"}}`)
-		all = decode[versionsJSON](r.get(base + "/jobs/job:versions")).Items
+		all = decode[apijson.Versions](r.get(base + "/jobs/job:versions")).Items
 		if len(all) != 6 || !all[1].Deleted || all[0].Number != 6 {
 			t.Errorf("%+v", all)
 		}
@@ -252,9 +253,9 @@ func TestSimulate(t *testing.T) {
 		r.put(chronos.Job{ID: "paused", Schedule: chronos.Cron("* * * * *")})
 		r.put(chronos.Job{ID: "manual"})
 		r.call("POST", base+"/jobs/paused:pause", nil).want(http.StatusOK)
-		run := func(body any) simulationJSON {
+		run := func(body any) apijson.Simulation {
 			t.Helper()
-			return decode[simulationJSON](r.call("POST", base+"/simulate", body).want(http.StatusOK))
+			return decode[apijson.Simulation](r.call("POST", base+"/simulate", body).want(http.StatusOK))
 		}
 		week := run(nil)
 		equal(t, "total", week.Total, 7*24+7)
@@ -323,7 +324,7 @@ func TestSimulateOverlaps(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "tight", Handler: "waits", Schedule: chronos.Every(30 * time.Second)})
 		time.Sleep(5 * time.Minute)
-		sim := decode[simulationJSON](r.call("POST", base+"/simulate", `{"jobs": ["tight"]}`).want(http.StatusOK))
+		sim := decode[apijson.Simulation](r.call("POST", base+"/simulate", `{"jobs": ["tight"]}`).want(http.StatusOK))
 		j := sim.Jobs[0]
 		if time.Duration(j.Typical) != time.Minute || j.Overlaps == 0 || j.Lost != j.Overlaps || len(sim.Clock) != 0 {
 			t.Errorf("%+v", j)
@@ -342,7 +343,7 @@ func TestSimulatePast(t *testing.T) {
 		}
 		r.pass(10 * time.Minute)
 		r.call("POST", base+"/jobs/tight:resume", nil).want(http.StatusOK)
-		sim := decode[simulationJSON](r.call("POST", base+"/simulate", `{"to": "2000-01-01T01:00:00Z"}`).want(http.StatusOK))
+		sim := decode[apijson.Simulation](r.call("POST", base+"/simulate", `{"to": "2000-01-01T01:00:00Z"}`).want(http.StatusOK))
 		for _, j := range sim.Jobs {
 			if j.ID == "tight" && (time.Duration(j.Typical) != time.Minute || j.Lost == 0) {
 				t.Errorf("%+v", j)
@@ -356,7 +357,7 @@ func TestSimulateDelay(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "delay", Handler: "waits", Schedule: chronos.After(time.Minute)})
 		r.pass(3*time.Minute + time.Second) // due at 1 and at 3, and it takes one
-		sim := decode[simulationJSON](r.call("POST", base+"/simulate", `{"from": "2000-01-01T00:04:00Z", "to": "2000-01-01T00:10:00Z"}`).want(http.StatusOK))
+		sim := decode[apijson.Simulation](r.call("POST", base+"/simulate", `{"from": "2000-01-01T00:04:00Z", "to": "2000-01-01T00:10:00Z"}`).want(http.StatusOK))
 		j := sim.Jobs[0]
 		equal(t, "estimated", j.Estimated, true)
 		equal(t, "due", j.Count, len(j.First))
@@ -375,11 +376,11 @@ func TestOverdue(t *testing.T) {
 		r.put(chronos.Job{ID: "late", Handler: "fails", SucceedWithin: time.Hour})
 		l := r.listen("/events", nil)
 		time.Sleep(time.Hour + time.Minute)
-		j := decode[jobJSON](r.get(base + "/jobs/late").want(http.StatusOK))
+		j := decode[apijson.Job](r.get(base + "/jobs/late").want(http.StatusOK))
 		if !j.State.Overdue || !j.State.SucceedBy.Equal(epoch.Add(time.Hour)) || time.Duration(j.Definition.SucceedWithin) != time.Hour {
 			t.Errorf("%+v", j)
 		}
-		st := decode[clusterJSON](r.get(base + "/cluster").want(http.StatusOK))
+		st := decode[apijson.Cluster](r.get(base + "/cluster").want(http.StatusOK))
 		if st.Overdue != 1 || len(st.OverdueJobs) != 1 || st.OverdueJobs[0] != "late" {
 			t.Errorf("%+v", st)
 		}
@@ -395,7 +396,7 @@ func TestCluster(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "stranded", Handler: "nobody has it"})
 		r.call("POST", base+"/jobs/stranded:trigger", nil).want(http.StatusAccepted)
-		st := decode[clusterJSON](r.get(base + "/cluster").want(http.StatusOK))
+		st := decode[apijson.Cluster](r.get(base + "/cluster").want(http.StatusOK))
 		if !st.Ready || !st.Running || st.Node != "local" || st.Clustered || len(st.Handlers) != 3 {
 			t.Errorf("%+v", st)
 		}
@@ -436,7 +437,7 @@ func TestRedriveOnEveryNode(t *testing.T) {
 		path := base + "/executions/" + url.PathEscape(x.ID)
 		r.call("POST", path+":cancel", nil).want(http.StatusOK)
 		r.pass(time.Minute)
-		got := decode[executionJSON](r.call("POST", path+":redrive", nil).want(http.StatusOK))
+		got := decode[apijson.Execution](r.call("POST", path+":redrive", nil).want(http.StatusOK))
 		equal(t, "ID", got.ID, x.ID+"@"+got.Node)
 	})
 }
@@ -450,10 +451,10 @@ func TestLogsOfAnUnfinishedExecution(t *testing.T) {
 			return errors.New("boom")
 		})
 		r.put(chronos.Job{ID: "job", Handler: "talks", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}})
-		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", nil)).ID
+		path := base + "/executions/" + decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", nil)).ID
 		logs := func(after time.Duration) (running, first string) {
 			r.pass(after)
-			x := decode[executionJSON](r.get(path))
+			x := decode[apijson.Execution](r.get(path))
 			for _, a := range x.Attempts[:min(1, len(x.Attempts))] {
 				first = a.Log
 			}
@@ -464,7 +465,7 @@ func TestLogsOfAnUnfinishedExecution(t *testing.T) {
 		running, first := logs(time.Minute)
 		equal(t, "while it waits for a retry", [2]any{running, strings.Contains(first, "attempt-1")}, [2]any{"", true})
 
-		path = base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", `{"overlap": "allow_all"}`)).ID
+		path = base + "/executions/" + decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", `{"overlap": "allow_all"}`)).ID
 		r.pass(10 * time.Second)
 		r.call("POST", path+":terminate", nil).want(http.StatusOK)
 		running, first = logs(0)

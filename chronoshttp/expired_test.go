@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // failCodes gives a job three failed items that have expired, and two that have half an hour left. It returns one of each.
@@ -23,10 +24,10 @@ func (r *rig) failCodes(job string) (expired, fresh chronos.Execution) {
 func (r *rig) countFailed(filter string) int {
 	r.t.Helper()
 	query := "?stage=failed&" + filter
-	n := decode[countsJSON](r.get(base + "/executions:counts" + query).want(http.StatusOK)).Failed.Count
-	equal(r.t, "listed with "+filter, len(decode[executionsJSON](r.get(base+"/executions"+query).want(http.StatusOK)).Items), n)
+	n := decode[apijson.Counts](r.get(base + "/executions:counts" + query).want(http.StatusOK)).Failed.Count
+	equal(r.t, "listed with "+filter, len(decode[apijson.Executions](r.get(base+"/executions"+query).want(http.StatusOK)).Items), n)
 	grouped := 0
-	for _, g := range decode[errorGroupsJSON](r.get(base + "/executions:errors" + query).want(http.StatusOK)).Items {
+	for _, g := range decode[apijson.ErrorGroups](r.get(base + "/executions:errors" + query).want(http.StatusOK)).Items {
 		grouped += g.Count
 	}
 	equal(r.t, "grouped with "+filter, grouped, n)
@@ -43,7 +44,7 @@ func TestFilterExpired(t *testing.T) {
 		counts := func() [2]int { return [2]int{r.countFailed("expired=true"), r.countFailed("expired=false")} }
 		equal(t, "expired, and the others", counts(), [2]int{3, 3})
 		equal(t, "their fields", [2]bool{r.executionOf(expired).Expired, r.executionOf(fresh).Expired}, [2]bool{true, false})
-		equal(t, "expired successes", decode[countsJSON](r.get(base+"/executions:counts?expired=true")).Succeeded.Count, 0)
+		equal(t, "expired successes", decode[apijson.Counts](r.get(base+"/executions:counts?expired=true")).Succeeded.Count, 0)
 		r.pass(30 * time.Minute)
 		equal(t, "half an hour later", counts(), [2]int{5, 1})
 	})
@@ -77,7 +78,7 @@ func TestOwedWorkNeverExpires(t *testing.T) {
 		r.call("POST", base+"/jobs/bill:resume", nil).want(http.StatusOK)
 		r.call("POST", base+"/jobs/poll:resume", nil).want(http.StatusOK)
 		counts := func(filter string) [2]int {
-			return [2]int{r.countFailed(filter), decode[neverRanJSON](r.get(base + "/executions:never-ran?" + filter).want(http.StatusOK)).Count}
+			return [2]int{r.countFailed(filter), decode[apijson.NeverRan](r.get(base + "/executions:never-ran?" + filter).want(http.StatusOK)).Count}
 		}
 		equal(t, "expired bills", counts("job=bill&expired=true"), [2]int{0, 0})
 		equal(t, "other bills", counts("job=bill&expired=false"), [2]int{1, 2})

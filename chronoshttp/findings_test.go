@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestFindingsWithinTheCallersAccess(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
-		if items := decode[findingsJSON](r.get(base + "/findings").want(http.StatusOK)).Items; items == nil || len(items) > 0 {
+		if items := decode[apijson.Findings](r.get(base + "/findings").want(http.StatusOK)).Items; items == nil || len(items) > 0 {
 			t.Errorf("without jobs: %#v", items)
 		}
 		r.put(chronos.Job{ID: "secret", Handler: "fails"})
@@ -29,7 +30,7 @@ func TestFindingsWithinTheCallersAccess(t *testing.T) {
 				}
 				return "bob", nil
 			})
-			items := decode[findingsJSON](team.get(base + "/findings").want(http.StatusOK)).Items
+			items := decode[apijson.Findings](team.get(base + "/findings").want(http.StatusOK)).Items
 			if len(items) != 1 || items[0].Code != "failing" || items[0].Subject.Execution != own.ID || items[0].Error != "boom" {
 				t.Errorf("without %v: %+v", hidden, items)
 			}
@@ -45,7 +46,7 @@ func TestSelectionListsWhatAFindingCounts(t *testing.T) {
 				r.put(chronos.Job{ID: id, Handler: "fails", Parallel: 1})
 				r.triggerAll(id, chronos.TriggerRequest{}, chronos.TriggerRequest{At: time.Now().Add(time.Hour)})
 			}
-			f := decode[findingsJSON](r.get(base + "/findings").want(http.StatusOK)).Items[0]
+			f := decode[apijson.Findings](r.get(base + "/findings").want(http.StatusOK)).Items[0]
 			var fields map[string]any
 			if data, err := json.Marshal(f.Selection); err != nil || json.Unmarshal(data, &fields) != nil {
 				t.Fatal(f, err)

@@ -1,10 +1,6 @@
 package chronoshttp
 
-// followersJSON is a page of the executions that follow another one.
-type followersJSON struct {
-	Items      []executionJSON `json:"items" doc:"by job"`
-	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-}
+import "github.com/chronos-go/chronos/internal/apijson"
 
 // listFollowers lists the executions that the end of another one has caused, as far as the caller may read them.
 // The cursor is the last job that was seen.
@@ -13,7 +9,7 @@ func listFollowers(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := followersJSON{Items: []executionJSON{}}
+	out := apijson.Followers{Items: []apijson.Execution{}}
 	after := c.param("cursor")
 	for x, err := range c.sched().Followers(c.ctx, c.id) {
 		if err != nil {

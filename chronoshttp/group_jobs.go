@@ -4,32 +4,10 @@ import (
 	"errors"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
-
-// groupInJobJSON is all that :end-group would end in one job.
-type groupInJobJSON struct {
-	Job        string             `json:"job" doc:"its ID"`
-	Schedule   *groupScheduleJSON `json:"schedule,omitempty" doc:"the group's schedule in this job"`
-	Pause      *pausedGroupJSON   `json:"pause,omitempty" doc:"the group's pause in this job"`
-	Unfinished int                `json:"unfinished" doc:"how many executions are unfinished; each is in one of the five phases of executions:unfinished"`
-	Due        int                `json:"due" doc:"their time has come, and they wait for something else"`
-	Booked     int                `json:"booked" doc:"they wait for the time of their first attempt"`
-	Sleeping   int                `json:"sleeping" doc:"their handlers sleep"`
-	Retrying   int                `json:"retrying" doc:"they wait for the time of a further attempt"`
-	Running    int                `json:"running" doc:"a node runs them"`
-	Failed     int                `json:"failed" doc:"how many have failed, timed out or been lost, and are not dismissed"`
-	NeverRan   int                `json:"never_ran" doc:"how many records were skipped, missed or dropped, and are not dismissed"`
-	CanEnd     bool               `json:"can_end" doc:"the caller may call :end-group for this job"`
-}
-
-// groupJobsJSON is a page of the jobs of one group.
-type groupJobsJSON struct {
-	Items      []groupInJobJSON `json:"items" doc:"by job"`
-	NextCursor string           `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-	JobsHidden bool             `json:"jobs_hidden,omitempty" doc:"the caller may not read all jobs, so others may have the group, too"`
-}
 
 // listGroupJobs answers with what a group has in each job that the caller may read.
 func listGroupJobs(c *call) error {
@@ -51,7 +29,7 @@ func listGroupJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := groupJobsJSON{Items: []groupInJobJSON{}, JobsHidden: only == "" && !c.canRead(AllJobs)}
+	out := apijson.GroupJobs{Items: []apijson.GroupInJob{}, JobsHidden: only == "" && !c.canRead(AllJobs)}
 	size := 0
 	for i, work := range jobs {
 		if i == limit || size >= pageBytes {
@@ -65,15 +43,15 @@ func listGroupJobs(c *call) error {
 		if shown.Schedule, err = c.scheduleOfGroup(work.Job, group); err != nil {
 			return err
 		}
-		size += shown.Schedule.payloadSize()
+		size += payloadSize(shown.Schedule)
 		out.Items = append(out.Items, shown)
 	}
 	return c.send(out)
 }
 
-func (c *call) showGroupWork(work ledger.GroupWork) groupInJobJSON {
+func (c *call) showGroupWork(work ledger.GroupWork) apijson.GroupInJob {
 	phases := work.Unfinished
-	out := groupInJobJSON{
+	out := apijson.GroupInJob{
 		Job: work.Job, Due: phases[bridge.PhaseDue], Booked: phases[bridge.PhaseBooked], Sleeping: phases[bridge.PhaseSleeping],
 		Retrying: phases[bridge.PhaseRetrying], Running: phases[bridge.PhaseRunning], Failed: work.Failed, NeverRan: work.NeverRan,
 		CanEnd: true,
@@ -88,7 +66,7 @@ func (c *call) showGroupWork(work ledger.GroupWork) groupInJobJSON {
 }
 
 // pauseOfGroup returns nil if the group is not paused in the job.
-func (c *call) pauseOfGroup(job, group string) (*pausedGroupJSON, error) {
+func (c *call) pauseOfGroup(job, group string) (*apijson.PausedGroup, error) {
 	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = group })
 	for g, err := range c.sched().PausedGroups(ctx, job) {
 		if err != nil {
@@ -104,7 +82,7 @@ func (c *call) pauseOfGroup(job, group string) (*pausedGroupJSON, error) {
 }
 
 // scheduleOfGroup returns nil if the group has no schedule in the job.
-func (c *call) scheduleOfGroup(job, group string) (*groupScheduleJSON, error) {
+func (c *call) scheduleOfGroup(job, group string) (*apijson.GroupSchedule, error) {
 	withPayload, err := c.showsPayloads(job)
 	if err != nil {
 		return nil, err
@@ -118,7 +96,7 @@ func (c *call) scheduleOfGroup(job, group string) (*groupScheduleJSON, error) {
 }
 
 // payloadSize returns how many bytes the payload adds to an answer. g may be nil.
-func (g *groupScheduleJSON) payloadSize() int {
+func payloadSize(g *apijson.GroupSchedule) int {
 	switch {
 	case g == nil:
 		return 0

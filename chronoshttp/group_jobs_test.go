@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-func (r *rig) jobsOfAda(query string) groupJobsJSON {
+func (r *rig) jobsOfAda(query string) apijson.GroupJobs {
 	r.t.Helper()
-	return decode[groupJobsJSON](r.get(base + "/groups:jobs?group=ada&" + query).want(http.StatusOK))
+	return decode[apijson.GroupJobs](r.get(base + "/groups:jobs?group=ada&" + query).want(http.StatusOK))
 }
 
-// inWords returns a line for each job.
-func (page groupJobsJSON) inWords() string {
+// groupJobsInWords returns a line for each job.
+func groupJobsInWords(page apijson.GroupJobs) string {
 	var lines []string
 	for _, j := range page.Items {
 		line := j.Job
@@ -80,7 +81,7 @@ func TestJobsOfAGroup(t *testing.T) {
 			r.s.PauseGroup(ctx, "paused", "abe", ""), r.s.PauseGroup(ctx, "done", "bob", ""), r.s.PauseGroup(ctx, "fails", "eve", "")), nil)
 
 		all := r.jobsOfAda("")
-		equal(t, "jobs", all.inWords(), `fails failed=1
+		equal(t, "jobs", groupJobsInWords(all), `fails failed=1
 paused paused why
 report @yearly
 retries unfinished=1 retrying=1
@@ -88,23 +89,23 @@ runs unfinished=4 due=2 booked=1 running=1 never_ran=1
 sleeps unfinished=1 sleeping=1`)
 		equal(t, "hidden jobs, and payload", [2]bool{all.JobsHidden, all.Items[2].Schedule.PayloadHidden}, [2]bool{false, true})
 		equal(t, "payload", *r.jobsOfAda("payloads=true").Items[2].Schedule.Payload, "for ada")
-		equal(t, "a group that is only paused", decode[searchJSON](r.get(base+"/search?q=eve")).Group, true)
+		equal(t, "a group that is only paused", decode[apijson.Search](r.get(base+"/search?q=eve")).Group, true)
 
 		for _, lacks := range []Action{ActionCancel, ActionRedrive, ActionResume} {
 			team := r.as(allowing(func(a Access) bool {
 				return a.Job == "" || a.Job == "paused" || (a.Job == "report" && a.Action != lacks)
 			}))
 			own := team.jobsOfAda("")
-			equal(t, "a team's jobs", own.inWords(), "paused paused why\nreport @yearly read-only")
+			equal(t, "a team's jobs", groupJobsInWords(own), "paused paused why\nreport @yearly read-only")
 			equal(t, "it knows that there may be more", own.JobsHidden, true)
-			equal(t, "a pause of others", decode[searchJSON](team.get(base+"/search?q=eve")).Group, false)
+			equal(t, "a pause of others", decode[apijson.Search](team.get(base+"/search?q=eve")).Group, false)
 		}
 
 		for _, j := range all.Items {
-			r.call("POST", base+"/jobs/"+j.Job+":end-group", groupJSON{Group: "ada"}).want(http.StatusNoContent)
+			r.call("POST", base+"/jobs/"+j.Job+":end-group", apijson.Group{Group: "ada"}).want(http.StatusNoContent)
 		}
 		r.pass(time.Second)
-		equal(t, "after the end in each", r.jobsOfAda("").inWords(), "")
+		equal(t, "after the end in each", groupJobsInWords(r.jobsOfAda("")), "")
 		r.get(base+"/groups:jobs?group=%00").problem(http.StatusBadRequest, codeInvalid, "group")
 	})
 }
@@ -121,14 +122,14 @@ func TestJobsOfAGroupInPages(t *testing.T) {
 			}
 		}
 		all := r.jobsOfAda("")
-		equal(t, "jobs with two items", strings.Count(all.inWords(), "unfinished=2"), jobs)
+		equal(t, "jobs with two items", strings.Count(groupJobsInWords(all), "unfinished=2"), jobs)
 		inPages := func(query string) (pages int) {
-			var joined groupJobsJSON
+			var joined apijson.GroupJobs
 			for page := r.jobsOfAda(query); ; page = r.jobsOfAda(query + "&cursor=" + page.NextCursor) {
 				pages++
 				joined.Items = append(joined.Items, page.Items...)
 				if page.NextCursor == "" {
-					equal(t, query, joined.inWords(), r.jobsOfAda("").inWords())
+					equal(t, query, groupJobsInWords(joined), groupJobsInWords(r.jobsOfAda("")))
 					return pages
 				}
 			}

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 const digestPath = base + "/jobs/digest"
 
-func (r *rig) schedule(group, schedule, payload string) scheduledJSON {
+func (r *rig) schedule(group, schedule, payload string) apijson.Scheduled {
 	r.t.Helper()
-	body := scheduleGroupJSON{Group: group, Schedule: schedule, Payload: &payload}
-	return decode[scheduledJSON](r.call("POST", digestPath+":schedule", body).want(http.StatusOK))
+	body := apijson.ScheduleGroup{Group: group, Schedule: schedule, Payload: &payload}
+	return decode[apijson.Scheduled](r.call("POST", digestPath+":schedule", body).want(http.StatusOK))
 }
 
 func TestSchedulesOfGroupsWithAnyName(t *testing.T) {
@@ -28,19 +29,19 @@ func TestSchedulesOfGroupsWithAnyName(t *testing.T) {
 			equal(t, "next", r.schedule(group, "* * * * *", group).NextDue, epoch.Add(time.Minute))
 		}
 		r.pass(90 * time.Second)
-		equal(t, "count", decode[jobJSON](r.get(digestPath)).State.Schedules, len(groups))
+		equal(t, "count", decode[apijson.Job](r.get(digestPath)).State.Schedules, len(groups))
 		r.call("DELETE", digestPath, nil).problem(http.StatusConflict, codeConflict, "")
 		cursor := ""
 		for _, group := range groups {
-			page := decode[groupSchedulesJSON](r.get(digestPath + ":schedules?limit=1&cursor=" + url.QueryEscape(cursor)))
+			page := decode[apijson.GroupSchedules](r.get(digestPath + ":schedules?limit=1&cursor=" + url.QueryEscape(cursor)))
 			equal(t, "listed", page.Items[0].Group, group)
 			cursor = page.NextCursor
 		}
 		equal(t, "last cursor", cursor, "")
 		for _, group := range groups {
 			path := digestPath + ":schedule?group=" + url.QueryEscape(group)
-			equal(t, "output", *decode[groupScheduleJSON](r.get(path)).Last.Output, "got "+group)
-			r.call("POST", digestPath+":unschedule", groupJSON{group}).want(http.StatusNoContent)
+			equal(t, "output", *decode[apijson.GroupSchedule](r.get(path)).Last.Output, "got "+group)
+			r.call("POST", digestPath+":unschedule", apijson.Group{Group: group}).want(http.StatusNoContent)
 			r.get(path).want(http.StatusNotFound)
 		}
 	})
@@ -54,7 +55,7 @@ func TestCustomerLeavesBeforeThePlanBegins(t *testing.T) {
 		canceled := plan.Until(start.Add(-time.Second)).String()
 		equal(t, "next", r.schedule("ann", plan.String(), "").NextDue, start)
 		equal(t, "next after leaving", r.schedule("ann", canceled, "").NextDue, time.Time{})
-		r.call("POST", digestPath+":schedule-all", scheduleAllJSON{[]scheduleGroupJSON{{Group: "bob", Schedule: canceled}}}).want(http.StatusOK)
+		r.call("POST", digestPath+":schedule-all", apijson.ScheduleAll{Schedules: []apijson.ScheduleGroup{{Group: "bob", Schedule: canceled}}}).want(http.StatusOK)
 	})
 }
 
@@ -73,7 +74,7 @@ func TestWrongSchedulesOfGroups(t *testing.T) {
 		} {
 			r.call("POST", digestPath+":schedule-all", `{"schedules": [{"group": "a", "schedule": "@daily"}, `+second+`]}`).problem(http.StatusBadRequest, codeInvalid, field)
 		}
-		equal(t, "stored", decode[jobJSON](r.get(digestPath)).State.Schedules, 0)
+		equal(t, "stored", decode[apijson.Job](r.get(digestPath)).State.Schedules, 0)
 	})
 }
 
@@ -85,9 +86,9 @@ func TestPayloadsOfSchedules(t *testing.T) {
 		}
 		check := func(r *rig, query string, shown bool, pageSize int) {
 			t.Helper()
-			page := decode[groupSchedulesJSON](r.get(digestPath + ":schedules?" + query))
+			page := decode[apijson.GroupSchedules](r.get(digestPath + ":schedules?" + query))
 			equal(t, "page", len(page.Items), pageSize)
-			for _, g := range append(page.Items, decode[groupScheduleJSON](r.get(digestPath+":schedule?group=0&"+query))) {
+			for _, g := range append(page.Items, decode[apijson.GroupSchedule](r.get(digestPath+":schedule?group=0&"+query))) {
 				equal(t, "shown", g.Payload != nil, shown)
 				equal(t, "hidden", g.PayloadHidden, !shown)
 			}
@@ -111,26 +112,26 @@ func TestWeekAheadHasSchedulesOfGroups(t *testing.T) {
 		r.schedule("ann", "0 9 * * *", "")
 		r.schedule("bob", "0 9 * * MON", "")
 		r.schedule("eager", "@every 1s", "")
-		week := decode[simulationJSON](r.call("POST", base+"/simulate", `{"skip_frequent": true}`))
+		week := decode[apijson.Simulation](r.call("POST", base+"/simulate", `{"skip_frequent": true}`))
 		equal(t, "week", fmt.Sprint(week.Total, week.Busiest[0].Count, week.FrequentSchedules, week.Complete, week.Sampled), "8 2 1 true false")
 		equal(t, "fifth due time", week.Jobs[0].First[4], epoch.Add((4*24+9)*time.Hour))
 
 		const draft = `{"skip_frequent": true, "drafts": [{"id": "digest", "definition": {"handler": "ok", "max_runs": 2}}]}`
-		equal(t, "draft", decode[simulationJSON](r.call("POST", base+"/simulate", draft)).Total, 3)
+		equal(t, "draft", decode[apijson.Simulation](r.call("POST", base+"/simulate", draft)).Total, 3)
 		restricted := r.as(func(_ *http.Request, a Access) (string, error) {
 			if a.Job != "" {
 				return "", errors.New("not yours")
 			}
 			return "eve", nil
 		})
-		equal(t, "draft of a caller without access", decode[simulationJSON](restricted.call("POST", base+"/simulate", draft)).Total, 0)
+		equal(t, "draft of a caller without access", decode[apijson.Simulation](restricted.call("POST", base+"/simulate", draft)).Total, 0)
 
-		many := scheduleAllJSON{[]scheduleGroupJSON{{Group: "ann", Schedule: "0 9 * * MON"}, {Group: "eager", Schedule: "0 9 * * MON"}}}
+		many := apijson.ScheduleAll{Schedules: []apijson.ScheduleGroup{{Group: "ann", Schedule: "0 9 * * MON"}, {Group: "eager", Schedule: "0 9 * * MON"}}}
 		for i := range 5000 {
-			many.Schedules = append(many.Schedules, scheduleGroupJSON{Group: fmt.Sprint(i), Schedule: "0 9 * * MON"})
+			many.Schedules = append(many.Schedules, apijson.ScheduleGroup{Group: fmt.Sprint(i), Schedule: "0 9 * * MON"})
 		}
-		equal(t, "changed", decode[scheduledAllJSON](r.call("POST", digestPath+":schedule-all", many)).Changed, 5002)
-		week = decode[simulationJSON](r.call("POST", base+"/simulate", nil))
+		equal(t, "changed", decode[apijson.ScheduledAll](r.call("POST", digestPath+":schedule-all", many)).Changed, 5002)
+		week = decode[apijson.Simulation](r.call("POST", base+"/simulate", nil))
 		equal(t, "estimate", fmt.Sprint(week.Total, week.Busiest[0].Count, len(week.Cut), week.Complete, week.Sampled), "5003 5003 1 false true")
 	})
 }
@@ -142,14 +143,14 @@ func TestEndGroupNeedsTheActionsOfItsParts(t *testing.T) {
 		const path = digestPath + ":end-group"
 		parts := map[Action]bool{ActionCancel: true, ActionRedrive: true, ActionResume: true}
 		for lacking := range parts {
-			r.as(allowing(func(a Access) bool { return a.Action != lacking })).call("POST", path, groupJSON{"ann"}).want(http.StatusForbidden)
+			r.as(allowing(func(a Access) bool { return a.Action != lacking })).call("POST", path, apijson.Group{Group: "ann"}).want(http.StatusForbidden)
 		}
 		r.call("POST", path, `{}`).problem(http.StatusBadRequest, codeInvalid, "group")
 		equal(t, "payload after the refusals", r.payloadOfAnn(), "news")
-		r.as(allowing(func(a Access) bool { return parts[a.Action] && a.Job == "digest" })).call("POST", path, groupJSON{"ann"}).want(http.StatusNoContent)
+		r.as(allowing(func(a Access) bool { return parts[a.Action] && a.Job == "digest" })).call("POST", path, apijson.Group{Group: "ann"}).want(http.StatusNoContent)
 		r.call("GET", digestPath+":schedule?group=ann", nil).want(http.StatusNotFound)
 		for kind, want := range map[string]int{"group.unscheduled": 1, "group.paused": 0, "group.resumed": 0} {
-			equal(t, kind, len(decode[notableChangesJSON](r.get(base+"/changes:notable?kind="+kind)).Items), want)
+			equal(t, kind, len(decode[apijson.NotableChanges](r.get(base+"/changes:notable?kind="+kind)).Items), want)
 		}
 	})
 }

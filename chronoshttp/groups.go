@@ -3,27 +3,16 @@ package chronoshttp
 import (
 	"cmp"
 	"errors"
-	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // The name of a group is any text, so it is never a part of a path, which clients and proxies clean.
 
-// groupJSON is the body of a call for one group.
-type groupJSON struct {
-	Group string `json:"group" doc:"its name; not empty"`
-}
-
-// pauseGroupJSON is the body of a request to pause a group.
-type pauseGroupJSON struct {
-	Group string `json:"group" doc:"its name; not empty. It need not have executions yet"`
-	Note  string `json:"note,omitempty" doc:"why; at most 1 KiB"`
-}
-
 func pauseGroup(c *call) error {
-	var body pauseGroupJSON
+	var body apijson.PauseGroup
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -33,7 +22,7 @@ func pauseGroup(c *call) error {
 }
 
 func cancelGroup(c *call) error {
-	var body groupJSON
+	var body apijson.Group
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -41,12 +30,12 @@ func cancelGroup(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(changedJSON{Count: n})
+	return c.send(apijson.Changed{Count: n})
 }
 
 // endGroup needs the actions of all its parts, whatever the group has. So a missing right shows at the first customer.
 func endGroup(c *call) error {
-	var body groupJSON
+	var body apijson.Group
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -59,22 +48,6 @@ func endGroup(c *call) error {
 		return err
 	}
 	return c.done()
-}
-
-// pausedGroupJSON describes the pause of a group.
-type pausedGroupJSON struct {
-	Group     string         `json:"group" doc:"its name"`
-	PausedAt  time.Time      `json:"paused_at" doc:"since when it is paused"`
-	PausedBy  string         `json:"paused_by,omitempty" doc:"who paused it"`
-	PauseNote string         `json:"pause_note,omitempty" doc:"and why"`
-	Failed    string         `json:"failed,omitempty" doc:"the ID of the execution whose failure has paused it, or of the first of several; absent: somebody has paused it"`
-	Failure   *executionJSON `json:"failure,omitempty" doc:"that execution, while it is kept and not repaired"`
-}
-
-// pausedGroupsJSON is a page of paused groups.
-type pausedGroupsJSON struct {
-	Items      []pausedGroupJSON `json:"items" doc:"by name"`
-	NextCursor string            `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
 // listPausedGroups answers with one page of a job's paused groups, or with the single group that the request names.
@@ -90,7 +63,7 @@ func listPausedGroups(c *call) error {
 	if _, err := c.sched().Get(c.ctx, c.id); err != nil { // a mistyped job must not look like one without pauses
 		return err
 	}
-	out := pausedGroupsJSON{Items: []pausedGroupJSON{}}
+	out := apijson.PausedGroups{Items: []apijson.PausedGroup{}}
 	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = max(only, c.param("cursor")) })
 	for g, err := range c.sched().PausedGroups(ctx, c.id) {
 		if err != nil {
@@ -112,8 +85,8 @@ func listPausedGroups(c *call) error {
 	return c.send(out)
 }
 
-func (c *call) showPausedGroup(g chronos.PausedGroup) (pausedGroupJSON, error) {
-	out := pausedGroupJSON{Group: g.Group, PausedAt: g.PausedAt, PausedBy: g.PausedBy, PauseNote: g.PauseNote, Failed: g.Failed}
+func (c *call) showPausedGroup(g chronos.PausedGroup) (apijson.PausedGroup, error) {
+	out := apijson.PausedGroup{Group: g.Group, PausedAt: g.PausedAt, PausedBy: g.PausedBy, PauseNote: g.PauseNote, Failed: g.Failed}
 	if g.Failed == "" {
 		return out, nil
 	}

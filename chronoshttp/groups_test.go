@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var hourly = chronos.Retry{MaxAttempts: 5, Initial: time.Hour, NoJitter: true}
@@ -24,9 +25,9 @@ func (r *rig) triggerAll(job string, requests ...chronos.TriggerRequest) []chron
 	return xs
 }
 
-func (r *rig) executionOf(x chronos.Execution) executionJSON {
+func (r *rig) executionOf(x chronos.Execution) apijson.Execution {
 	r.t.Helper()
-	return decode[executionJSON](r.get(base + "/executions/" + x.ID).want(http.StatusOK))
+	return decode[apijson.Execution](r.get(base + "/executions/" + x.ID).want(http.StatusOK))
 }
 
 func TestGroupsHaveAnyName(t *testing.T) {
@@ -34,15 +35,15 @@ func TestGroupsHaveAnyName(t *testing.T) {
 		r.put(chronos.Job{ID: "a"})
 		names := []string{" ", "..", "<b>&amp;", "a", "a/../b", "a:cancel", "two\nlines", "ü+%2F"} // sorted
 		for i, name := range names {
-			got := decode[jobJSON](r.call("POST", base+"/jobs/a:pause-group", pauseGroupJSON{name, "why"}).want(http.StatusOK))
+			got := decode[apijson.Job](r.call("POST", base+"/jobs/a:pause-group", apijson.PauseGroup{Group: name, Note: "why"}).want(http.StatusOK))
 			equal(t, "paused groups", got.State.PausedGroups, i+1)
 		}
 		var listed []string
 		for cursor, more := "", true; more; more = cursor != "" {
-			page := decode[pausedGroupsJSON](r.get(base + "/jobs/a:paused-groups?limit=3&cursor=" + url.QueryEscape(cursor)).want(http.StatusOK))
+			page := decode[apijson.PausedGroups](r.get(base + "/jobs/a:paused-groups?limit=3&cursor=" + url.QueryEscape(cursor)).want(http.StatusOK))
 			for _, g := range page.Items {
 				listed = append(listed, g.Group)
-				equal(t, "pause", g, pausedGroupJSON{Group: g.Group, PausedAt: epoch, PausedBy: "ann", PauseNote: "why"})
+				equal(t, "pause", g, apijson.PausedGroup{Group: g.Group, PausedAt: epoch, PausedBy: "ann", PauseNote: "why"})
 			}
 			cursor = page.NextCursor
 		}
@@ -53,16 +54,16 @@ func TestGroupsHaveAnyName(t *testing.T) {
 			one := base + "/jobs/a:paused-groups?group=" + url.QueryEscape(name)
 			first := r.triggerAll("a", chronos.TriggerRequest{Group: name})[0]
 			equal(t, "waits for", r.executionOf(first).Waiting, chronos.WaitingPaused)
-			equal(t, "canceled", decode[changedJSON](r.call("POST", base+"/jobs/a:cancel-group", groupJSON{name}).want(http.StatusOK)).Count, 1)
-			equal(t, "still paused", len(decode[pausedGroupsJSON](r.get(one)).Items), 1)
+			equal(t, "canceled", decode[apijson.Changed](r.call("POST", base+"/jobs/a:cancel-group", apijson.Group{Group: name}).want(http.StatusOK)).Count, 1)
+			equal(t, "still paused", len(decode[apijson.PausedGroups](r.get(one)).Items), 1)
 			second := r.triggerAll("a", chronos.TriggerRequest{Group: name})[0]
-			r.call("POST", base+"/jobs/a:resume-group", groupJSON{name}).want(http.StatusOK)
+			r.call("POST", base+"/jobs/a:resume-group", apijson.Group{Group: name}).want(http.StatusOK)
 			r.pass(time.Second)
 			equal(t, "after the resume", r.executionOf(second).Status, chronos.StatusSucceeded)
-			equal(t, "paused after the resume", len(decode[pausedGroupsJSON](r.get(one)).Items), 0)
+			equal(t, "paused after the resume", len(decode[apijson.PausedGroups](r.get(one)).Items), 0)
 		}
 		for _, action := range []string{"pause", "resume", "cancel"} {
-			r.call("POST", base+"/jobs/b:"+action+"-group", groupJSON{"g"}).problem(http.StatusNotFound, codeNotFound, "")
+			r.call("POST", base+"/jobs/b:"+action+"-group", apijson.Group{Group: "g"}).problem(http.StatusNotFound, codeNotFound, "")
 		}
 		r.get(base+"/jobs/b:paused-groups").problem(http.StatusNotFound, codeNotFound, "")
 	})
@@ -81,7 +82,7 @@ func TestEmptyGroupIsRefused(t *testing.T) {
 		}
 		r.get(base+"/jobs/a:paused-groups?group=").problem(http.StatusBadRequest, codeInvalid, "group")
 		equal(t, "status", r.executionOf(x).Status, chronos.StatusPending)
-		equal(t, "executions", len(decode[executionsJSON](r.get(base+"/executions?group=")).Items), 1)
+		equal(t, "executions", len(decode[apijson.Executions](r.get(base+"/executions?group=")).Items), 1)
 		equal(t, "the status of a trigger with an empty group", r.call("POST", base+"/jobs/a:trigger", `{"group": ""}`).status/100, 2)
 	})
 }
@@ -94,12 +95,12 @@ func TestJobsWithPausedGroups(t *testing.T) {
 		}
 		for query, want := range map[string]string{"true": "a a-b b ", "true&cursor=a": "a-b b ", "false": "a/b "} {
 			got := ""
-			for _, j := range decode[jobsJSON](r.get(base + "/jobs?paused_groups=" + query).want(http.StatusOK)).Items {
+			for _, j := range decode[apijson.Jobs](r.get(base + "/jobs?paused_groups=" + query).want(http.StatusOK)).Items {
 				got += j.ID + " "
 			}
 			equal(t, query, got, want)
 		}
-		g := decode[pausedGroupsJSON](r.get(base + "/jobs/b:paused-groups?group=g")).Items[0]
+		g := decode[apijson.PausedGroups](r.get(base + "/jobs/b:paused-groups?group=g")).Items[0]
 		if g.Failure == nil || g.Failure.ID != g.Failed || g.Failure.Error != "boom" {
 			t.Errorf("the pause has %+v", g)
 		}
@@ -114,7 +115,7 @@ func TestRetryNow(t *testing.T) {
 			r.pass(time.Second)
 			return fmt.Sprint(r.executionOf(xs[0]).Attempt, r.executionOf(xs[1]).Attempt, r.executionOf(xs[2]).Attempt)
 		}
-		n := decode[countsJSON](r.get(base + "/executions:counts?awaits_retry=true").want(http.StatusOK))
+		n := decode[apijson.Counts](r.get(base + "/executions:counts?awaits_retry=true").want(http.StatusOK))
 		equal(t, "counted", [2]int{n.Waiting.Count, n.Retrying.Count}, [2]int{0, 2})
 
 		r.call("POST", base+"/executions/"+xs[1].ID+":retry", nil).want(http.StatusOK)
@@ -128,7 +129,7 @@ func TestRetryNow(t *testing.T) {
 			}
 			return "bob", nil
 		}).call("POST", base+"/executions:retry?status=pending", nil).want(http.StatusForbidden)
-		equal(t, "changed", decode[changedJSON](r.call("POST", base+"/executions:retry?job=a", nil).want(http.StatusOK)).Count, 2)
+		equal(t, "changed", decode[apijson.Changed](r.call("POST", base+"/executions:retry?job=a", nil).want(http.StatusOK)).Count, 2)
 		equal(t, "attempts after all", attempts(), "2 3 0")
 	})
 }
@@ -139,9 +140,9 @@ func TestCountWithoutReplaced(t *testing.T) {
 		r.triggerAll("a", chronos.TriggerRequest{Group: "g"}, chronos.TriggerRequest{Group: "h"}, chronos.TriggerRequest{})
 		r.triggerAll("a", chronos.TriggerRequest{Group: "g", Replace: true, At: epoch.Add(time.Hour)})
 		for query, want := range map[string]int{"": 3, "replaced=false": 2, "replaced=false&job=a": 2, "replaced=true": 1} {
-			equal(t, "count of "+query, decode[countsJSON](r.get(base+"/executions:counts?"+query)).Failed.Count, want)
-			equal(t, "errors of "+query, decode[errorGroupsJSON](r.get(base + "/executions:errors?" + query)).Items[0].Count, want)
+			equal(t, "count of "+query, decode[apijson.Counts](r.get(base+"/executions:counts?"+query)).Failed.Count, want)
+			equal(t, "errors of "+query, decode[apijson.ErrorGroups](r.get(base + "/executions:errors?" + query)).Items[0].Count, want)
 		}
-		equal(t, "redriven", decode[changedJSON](r.call("POST", base+"/executions:redrive?job=a", nil)).Count, 2)
+		equal(t, "redriven", decode[apijson.Changed](r.call("POST", base+"/executions:redrive?job=a", nil)).Count, 2)
 	})
 }

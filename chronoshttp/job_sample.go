@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
@@ -109,7 +110,7 @@ func (c *call) sampleStoredJobs(limit int) ([]*stratum, error) {
 }
 
 // sampleNamedJobs checks all jobs that a request names or describes, and picks up to limit of them.
-func (c *call) sampleNamedJobs(body simulateJSON, limit int) ([]*stratum, error) {
+func (c *call) sampleNamedJobs(body apijson.Simulate, limit int) ([]*stratum, error) {
 	sample := jobSample{limit: limit}
 	needsThinning := len(body.Jobs)+len(body.Drafts) > limit
 	byKind := map[string]*stratum{}
@@ -137,7 +138,7 @@ func (c *call) sampleNamedJobs(body simulateJSON, limit int) ([]*stratum, error)
 	}
 	drafts := sample.newStratum()
 	for _, d := range body.Drafts {
-		if _, err := d.toJob(); err != nil {
+		if _, err := draftToJob(d); err != nil {
 			return nil, err
 		}
 		if seen[d.ID] {

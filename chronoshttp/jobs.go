@@ -10,15 +10,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
-
-// jobsJSON is a page of jobs.
-type jobsJSON struct {
-	Items       []jobJSON `json:"items" doc:"by ID"`
-	NextCursor  string    `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-	FailuresCut bool      `json:"failures_cut,omitempty" doc:"there are more than 50000 unrepaired failures, and only the newest count here: state.unrepaired may be too low, and a job that has succeeded since may not count as failing"`
-}
 
 // jobFilter picks jobs beyond what a chronos.Selector does.
 type jobFilter struct {
@@ -136,7 +130,7 @@ func listJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := jobsJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
+	out := apijson.Jobs{Items: []apijson.Job{}, FailuresCut: c.bounds.FailuresCut}
 	size := 0
 	for j, err := range c.foldedCandidates(filter, c.param("cursor")) {
 		if err != nil {
@@ -180,7 +174,7 @@ func getJob(c *call) error {
 func (c *call) sendJob(j chronos.Job) error { return c.sendJobWith(j, nil) }
 
 // sendJobWith is sendJob with what a pause has skipped, which may be nil.
-func (c *call) sendJobWith(j chronos.Job, skipped *skippedJSON) error {
+func (c *call) sendJobWith(j chronos.Job, skipped *apijson.Skipped) error {
 	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
@@ -199,11 +193,11 @@ func (c *call) sendJobWith(j chronos.Job, skipped *skippedJSON) error {
 // putJob adds or replaces the job that a request describes, if the stored one is at the version that the headers
 // If-Match and If-None-Match ask for.
 func putJob(c *call) error {
-	var body putJSON
+	var body apijson.Put
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	j, err := body.Definition.toJob(c.id)
+	j, err := toJob(body.Definition, c.id)
 	if err != nil {
 		return err
 	}
@@ -332,29 +326,17 @@ func (c *call) compareAndDelete(o chronos.DeleteOptions) (err error) {
 	return c.asFailedPrecondition(err, c.id)
 }
 
-// noteJSON is the body of a pause. The published schema has its name.
-type noteJSON struct {
-	Note    string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
-	Until   time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
-	HoldAll bool      `json:"hold_all,omitempty" doc:"lets no attempt start until the pause ends: plain triggers, backfills and retries wait, too"`
-}
-
 // pauseJob pauses a job, indefinitely or until the time in the body.
 func pauseJob(c *call) error {
-	var body noteJSON
+	var body apijson.Note
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
 	return c.sendJobAfter(c.sched().PauseWith(c.ctx, c.id, chronos.PauseOptions{Until: body.Until, HoldAll: body.HoldAll, Note: body.Note}))
 }
 
-// skipJSON is the body of a request to skip a run.
-type skipJSON struct {
-	Due time.Time `json:"due" doc:"when that run is due, as state.next_due has shown it; 409 if it is not the next one any more"`
-}
-
 func skipRun(c *call) error {
-	var body skipJSON
+	var body apijson.Skip
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -367,12 +349,6 @@ func (c *call) sendJobAfter(err error) error {
 		return err
 	}
 	return getJob(c)
-}
-
-// nextJSON is when a job is due.
-type nextJSON struct {
-	Items    []time.Time          `json:"items" doc:"the instants, earliest first"`
-	Triggers []waitingTriggerJSON `json:"triggers,omitempty" doc:"the first triggers that wait for their time, whatever from says"`
 }
 
 // nextDue answers with the next due times of a job.
@@ -396,7 +372,7 @@ func nextDue(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(nextJSON{firstN(n, simulatedDue(c.ctx, j, from.Add(time.Nanosecond), time.Time{}, 0)), triggers})
+	return c.send(apijson.Next{Items: firstN(n, simulatedDue(c.ctx, j, from.Add(time.Nanosecond), time.Time{}, 0)), Triggers: triggers})
 }
 
 // firstN returns the first n times of a sequence.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestPutAndGet(t *testing.T) {
@@ -19,7 +20,7 @@ func TestPutAndGet(t *testing.T) {
 		equal(t, "ETag", put.header.Get("ETag"), `"1"`)
 		got := r.get(base + "/jobs/mail%2Fdaily").want(http.StatusOK)
 		equal(t, "ETag", got.header.Get("ETag"), `"1"`)
-		j := decode[jobJSON](got)
+		j := decode[apijson.Job](got)
 		equal(t, "id", j.ID, "mail/daily")
 		equal(t, "words", j.InWords, "At 09:00, Monday to Friday, Europe/Berlin")
 		equal(t, "actor", j.State.Actor, "ann")
@@ -30,7 +31,7 @@ func TestPutAndGet(t *testing.T) {
 			t.Errorf("%+v, %v", stored, err)
 		}
 		// What was read can be put: it is the same.
-		again := r.call("PUT", base+"/jobs/mail/daily", putJSON{Definition: j.Definition}).want(http.StatusOK)
+		again := r.call("PUT", base+"/jobs/mail/daily", apijson.Put{Definition: j.Definition}).want(http.StatusOK)
 		equal(t, "ETag", again.header.Get("ETag"), `"1"`)
 		equal(t, "HEAD", r.call("HEAD", base+"/jobs/mail/daily", nil).want(http.StatusOK).header.Get("ETag"), `"1"`)
 	})
@@ -56,7 +57,7 @@ func TestCompareAndSwap(t *testing.T) {
 		}
 		put("5", "If-None-Match", `"4"`).problem(http.StatusBadRequest, codeInvalid, "If-None-Match")
 		put("5", "If-None-Match", `*`, "If-Match", `"4"`).problem(http.StatusBadRequest, codeInvalid, "If-Match")
-		equal(t, "version", decode[jobJSON](r.get(base+"/jobs/job")).Version, 4)
+		equal(t, "version", decode[apijson.Job](r.get(base+"/jobs/job")).Version, 4)
 
 		// Where it would be ignored, it is refused.
 		r.call("DELETE", base+"/jobs/job", nil, "If-None-Match", "*").problem(http.StatusBadRequest, codeInvalid, "If-None-Match")
@@ -139,7 +140,7 @@ func TestBodiesAsSent(t *testing.T) {
 			}
 			answer := r.call("PUT", base+"/jobs/job", c.body, headers...)
 			if c.field == "" {
-				equal(t, c.name, decode[jobJSON](answer.want(http.StatusOK)).Definition.Description, "M\u00fcller")
+				equal(t, c.name, decode[apijson.Job](answer.want(http.StatusOK)).Definition.Description, "M\u00fcller")
 			} else if p := answer.problem(http.StatusBadRequest, codeInvalid, c.field); !strings.Contains(p.Detail, c.reason) {
 				t.Errorf("%s: got %s, want %s", c.name, p.Detail, c.reason)
 			}
@@ -208,7 +209,7 @@ func TestPathsAndMethods(t *testing.T) {
 func ids(a *reply) string {
 	a.t.Helper()
 	var out []string
-	for _, j := range decode[jobsJSON](a.want(http.StatusOK)).Items {
+	for _, j := range decode[apijson.Jobs](a.want(http.StatusOK)).Items {
 		out = append(out, j.ID)
 	}
 	return strings.Join(out, " ")
@@ -257,7 +258,7 @@ func TestListJobs(t *testing.T) {
 		for {
 			page := r.get(base + "/jobs?limit=1&paused=false&cursor=" + url.QueryEscape(next))
 			pages = append(pages, ids(page))
-			if next = decode[jobsJSON](page).NextCursor; next == "" {
+			if next = decode[apijson.Jobs](page).NextCursor; next == "" {
 				break
 			}
 		}
@@ -268,10 +269,10 @@ func TestListJobs(t *testing.T) {
 func TestPauseThatHoldsAll(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "job", Schedule: chronos.Every(time.Hour)})
-		j := decode[jobJSON](r.call("POST", base+"/jobs/job:pause", `{"hold_all": true, "until": "2000-01-01T02:00:00Z"}`).want(http.StatusOK))
+		j := decode[apijson.Job](r.call("POST", base+"/jobs/job:pause", `{"hold_all": true, "until": "2000-01-01T02:00:00Z"}`).want(http.StatusOK))
 		equal(t, "holds all", j.State.HoldsAll, true)
-		equal(t, "waits for", decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", nil)).Waiting, chronos.WaitingPaused)
-		if next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(2*time.Hour)) {
+		equal(t, "waits for", decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", nil)).Waiting, chronos.WaitingPaused)
+		if next := decode[apijson.Next](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(2*time.Hour)) {
 			t.Errorf("at the end of the pause: %v", next)
 		}
 		r.call("POST", base+"/jobs/job:pause", `{"hold_all": true, "until": "1999-01-01T00:00:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "until")
@@ -281,29 +282,29 @@ func TestPauseThatHoldsAll(t *testing.T) {
 func TestPauseResumeDelete(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "job", Schedule: chronos.Every(time.Hour)})
-		j := decode[jobJSON](r.call("POST", base+"/jobs/job:pause", `{"note": "maintenance"}`).want(http.StatusOK))
+		j := decode[apijson.Job](r.call("POST", base+"/jobs/job:pause", `{"note": "maintenance"}`).want(http.StatusOK))
 		if !j.State.Paused || j.State.PausedBy != "ann" || j.State.PauseNote != "maintenance" || !j.State.PausedAt.Equal(epoch) {
 			t.Errorf("%+v", j.State)
 		}
-		equal(t, "next", len(decode[nextJSON](r.get(base+"/jobs/job:next")).Items), 0)
-		j = decode[jobJSON](r.call("POST", base+"/jobs/job:resume", nil).want(http.StatusOK))
+		equal(t, "next", len(decode[apijson.Next](r.get(base+"/jobs/job:next")).Items), 0)
+		j = decode[apijson.Job](r.call("POST", base+"/jobs/job:resume", nil).want(http.StatusOK))
 		if j.State.Paused || !j.State.NextDue.Equal(epoch.Add(time.Hour)) {
 			t.Errorf("%+v", j.State)
 		}
 		due := j.State.NextDue.Format(time.RFC3339)
-		if j = decode[jobJSON](r.call("POST", base+"/jobs/job:skip", `{"due": "`+due+`"}`).want(http.StatusOK)); !j.State.SkipDue.Equal(j.State.NextDue) {
+		if j = decode[apijson.Job](r.call("POST", base+"/jobs/job:skip", `{"due": "`+due+`"}`).want(http.StatusOK)); !j.State.SkipDue.Equal(j.State.NextDue) {
 			t.Errorf("%+v", j.State)
 		}
 		r.call("POST", base+"/jobs/job:skip", `{"due": "2000-01-01T07:00:00Z"}`).problem(http.StatusConflict, codeConflict, "")
-		j = decode[jobJSON](r.call("POST", base+"/jobs/job:pause", `{"until": "2000-01-01T00:30:00Z"}`).want(http.StatusOK))
+		j = decode[apijson.Job](r.call("POST", base+"/jobs/job:pause", `{"until": "2000-01-01T00:30:00Z"}`).want(http.StatusOK))
 		if !j.State.Paused || !j.State.PausedUntil.Equal(epoch.Add(30*time.Minute)) {
 			t.Errorf("%+v", j.State)
 		}
-		if next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(time.Hour)) {
+		if next := decode[apijson.Next](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(time.Hour)) {
 			t.Errorf("after the pause: %v", next)
 		}
 		r.call("POST", base+"/jobs/job:resume", nil).want(http.StatusOK)
-		next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=2&from=2000-01-01T05:00:00Z").want(http.StatusOK)).Items
+		next := decode[apijson.Next](r.get(base + "/jobs/job:next?limit=2&from=2000-01-01T05:00:00Z").want(http.StatusOK)).Items
 		if len(next) != 2 || !next[0].Equal(epoch.Add(6*time.Hour)) || !next[1].Equal(epoch.Add(7*time.Hour)) {
 			t.Errorf("next: %v", next)
 		}
@@ -320,11 +321,11 @@ func TestPauseResumeDelete(t *testing.T) {
 func TestNextOfBoundedJobs(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "thrice", Schedule: chronos.Every(time.Minute), MaxRuns: 3})
-		count := func() int { return len(decode[nextJSON](r.get(base + "/jobs/thrice:next")).Items) }
+		count := func() int { return len(decode[apijson.Next](r.get(base + "/jobs/thrice:next")).Items) }
 		equal(t, "ahead", count(), 3)
 		r.pass(61 * time.Second)
 		equal(t, "after one", count(), 2)
-		equal(t, "later", len(decode[nextJSON](r.get(base+"/jobs/thrice:next?from=2000-01-01T00:02:30Z")).Items), 1)
+		equal(t, "later", len(decode[apijson.Next](r.get(base+"/jobs/thrice:next?from=2000-01-01T00:02:30Z")).Items), 1)
 		r.pass(time.Hour)
 		equal(t, "in the end", count(), 0)
 	})
@@ -346,12 +347,12 @@ func TestSecretsAreNeverShown(t *testing.T) {
 		put := r.call("PUT", base+"/jobs/hook", `{"definition": {"webhook": {`+hook+`}}}`).want(http.StatusOK)
 		shown("put", put)
 		r.call("PUT", base+"/jobs/bearer", `{"definition": {"webhook": {"url": "http://127.0.0.1:1/x", "bearer": "`+hidden+`"}}}`).want(http.StatusOK)
-		kept := decode[jobJSON](r.get(base + "/jobs/hook")).Definition
+		kept := decode[apijson.Job](r.get(base + "/jobs/hook")).Definition
 		if kept.Webhook.Secrets[0] != chronos.SecretKept || kept.Webhook.SecretHeaders["X-Key"] != chronos.SecretKept || kept.Webhook.BasicPassword != chronos.SecretKept {
 			t.Errorf("%+v", kept.Webhook)
 		}
 		kept.Description = "changed" // the stored secrets stay
-		shown("kept", r.call("PUT", base+"/jobs/hook", putJSON{Definition: kept}).want(http.StatusOK))
+		shown("kept", r.call("PUT", base+"/jobs/hook", apijson.Put{Definition: kept}).want(http.StatusOK))
 		// wrong in some other field: the answer quotes nothing
 		shown("unknown field", r.call("PUT", base+"/jobs/hook", `{"definition": {"webhook": {"url": 7, `+hook[len(`"url": "http://127.0.0.1:1/x", `):]+`}}}`))
 		shown("cut off", r.call("PUT", base+"/jobs/hook", `{"definition": {"webhook": {`+hook))

@@ -4,17 +4,11 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 var headerKeepLevel = param{name: "Chronos-Keep-Level", kind: "boolean", doc: "true: 409 raises-level, and no change, if the call would raise the feature level, which ends the time for going back to the previous release"}
-
-// levelRiseJSON is how a call would raise the feature level.
-type levelRiseJSON struct {
-	From  int    `json:"from" doc:"the level in use"`
-	To    int    `json:"to" doc:"the level that the call needs"`
-	Cause string `json:"cause" doc:"the field or call of the library that needs it"`
-}
 
 // keepLevelIfAsked has the scheduler refuse what would raise the feature level, if the request asks for that.
 // The scheduler decides, so a new call needs nothing here.
@@ -32,6 +26,6 @@ func (c *call) keepLevelIfAsked() error {
 func levelProblem(err *bridge.LevelError) problem {
 	return problem{
 		Status: http.StatusConflict, Code: codeRaisesLevel, Detail: err.Error(),
-		Level: &levelRiseJSON{From: int(err.InUse), To: int(err.Needed), Cause: err.Cause},
+		Level: &apijson.LevelRise{From: int(err.InUse), To: int(err.Needed), Cause: err.Cause},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // fillGroup gives a group of a job some items.
@@ -35,7 +36,7 @@ func TestKindsAndActivity(t *testing.T) {
 		r.fillGroup("mail/1", "a", 2)
 		r.pass(10*time.Minute + time.Second)
 
-		kinds := decode[kindsJSON](r.get(base + "/kinds").want(http.StatusOK)).Items
+		kinds := decode[apijson.Kinds](r.get(base + "/kinds").want(http.StatusOK)).Items
 		if len(kinds) != 2 {
 			t.Fatalf("%+v", kinds)
 		}
@@ -45,14 +46,14 @@ func TestKindsAndActivity(t *testing.T) {
 		equal(t, "it takes", time.Duration(export.LastHour.Run.Mean).Round(time.Second), time.Minute)
 		equal(t, "it shrinks", export.Growth < 0 && export.DoneAt.After(time.Now()), true)
 		equal(t, "since", export.Since.Round(time.Second), epoch)
-		equal(t, "kind of a job", decode[jobJSON](r.get(base+"/jobs/export")).State.Kind, "waits")
-		waiting := decode[clusterJSON](r.get(base + "/cluster")).Waiting
+		equal(t, "kind of a job", decode[apijson.Job](r.get(base+"/jobs/export")).State.Kind, "waits")
+		waiting := decode[apijson.Cluster](r.get(base + "/cluster")).Waiting
 		if len(waiting) != 1 || waiting[0].Waiting != chronos.WaitingOverlap || waiting[0].Kind != "waits" || waiting[0].Count != 19 {
 			t.Errorf("the status has %+v", waiting)
 		}
 
-		periods := func(query string) []activityJSON {
-			return decode[periodsJSON](r.get(base + "/activity?" + query).want(http.StatusOK)).Items
+		periods := func(query string) []apijson.Activity {
+			return decode[apijson.Periods](r.get(base + "/activity?" + query).want(http.StatusOK)).Items
 		}
 		equal(t, "minutes", len(periods("")), 60)
 		equal(t, "quarters", len(periods("last=24h&step=15m")), 96)
@@ -67,7 +68,7 @@ func TestKindsAndActivity(t *testing.T) {
 // jobIDs returns the IDs of a page of jobs, and its cursor.
 func (r *rig) jobIDs(query string) (ids, cursor string) {
 	r.t.Helper()
-	page := decode[jobsJSON](r.get(base + "/jobs?" + query).want(http.StatusOK))
+	page := decode[apijson.Jobs](r.get(base + "/jobs?" + query).want(http.StatusOK))
 	for _, j := range page.Items {
 		ids += " " + j.ID
 	}
@@ -92,15 +93,15 @@ func TestSelectByKind(t *testing.T) {
 		_, cursor := r.jobIDs("fold=2&limit=2")
 		equal(t, "cursor", cursor, "c")
 		r.get(base+"/jobs?fold=51").problem(http.StatusBadRequest, codeInvalid, "fold")
-		equal(t, "summary", decode[summaryJSON](r.get(base+"/jobs:summary?kind=waits")).Total, 2)
+		equal(t, "summary", decode[apijson.Summary](r.get(base+"/jobs:summary?kind=waits")).Total, 2)
 
-		equal(t, "list", len(decode[executionsJSON](r.get(base+"/executions?kind=waits")).Items), 3)
-		counts := decode[countsJSON](r.get(base + "/executions:counts?kind=fails"))
+		equal(t, "list", len(decode[apijson.Executions](r.get(base+"/executions?kind=waits")).Items), 3)
+		counts := decode[apijson.Counts](r.get(base + "/executions:counts?kind=fails"))
 		equal(t, "counts", [2]int{counts.Failed.Count, counts.Waiting.Count}, [2]int{2, 0})
-		equal(t, "errors of another kind", decode[errorGroupsJSON](r.get(base+"/executions:errors?kind=waits")).Groups, 0)
+		equal(t, "errors of another kind", decode[apijson.ErrorGroups](r.get(base+"/executions:errors?kind=waits")).Groups, 0)
 		r.call("POST", base+"/executions:cancel?stage=waiting&kind=", nil).problem(http.StatusBadRequest, codeInvalid, "kind")
-		equal(t, "cancel another kind", decode[changedJSON](r.call("POST", base+"/executions:cancel?kind=ok", nil).want(http.StatusOK)).Count, 0)
-		equal(t, "cancel", decode[changedJSON](r.call("POST", base+"/executions:cancel?kind=waits", nil).want(http.StatusOK)).Count, 3)
+		equal(t, "cancel another kind", decode[apijson.Changed](r.call("POST", base+"/executions:cancel?kind=ok", nil).want(http.StatusOK)).Count, 0)
+		equal(t, "cancel", decode[apijson.Changed](r.call("POST", base+"/executions:cancel?kind=waits", nil).want(http.StatusOK)).Count, 3)
 	})
 }
 
@@ -113,7 +114,7 @@ func TestWaitingGroups(t *testing.T) {
 		r.fillGroup("export", "acme", 6)
 		r.pass(time.Second)
 		groups := func(r *rig, query string) (text string) {
-			for _, g := range decode[waitingGroupsJSON](r.get(base + "/groups?" + query).want(http.StatusOK)).Items {
+			for _, g := range decode[apijson.WaitingGroups](r.get(base + "/groups?" + query).want(http.StatusOK)).Items {
 				text += fmt.Sprintf("%s %s %s %d;", g.Kind, g.Job, g.Group, g.Backlog)
 			}
 			return text
@@ -122,7 +123,7 @@ func TestWaitingGroups(t *testing.T) {
 		for query, want := range map[string]string{"": acme + hotel, "oldest=true": hotel + acme, "limit=1": acme, "job=booking": hotel, "kind=waits": acme} {
 			equal(t, query, groups(r, query), want)
 		}
-		if x := decode[waitingGroupsJSON](r.get(base + "/groups?job=booking")).Items[0].Blocker; x == nil || x.ID != poisoned.ID || x.Error != "boom" {
+		if x := decode[apijson.WaitingGroups](r.get(base + "/groups?job=booking")).Items[0].Blocker; x == nil || x.ID != poisoned.ID || x.Error != "boom" {
 			t.Errorf("the blocker is %+v", x)
 		}
 		team := r.as(func(_ *http.Request, a Access) (string, error) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestBodyThatExpandsIsRefused(t *testing.T) {
@@ -27,7 +28,7 @@ func TestBodyThatExpandsIsRefused(t *testing.T) {
 		// The last of 10,000 triggers is still looked at.
 		r.call("POST", base+"/jobs/a:trigger-all", `{"triggers":[`+strings.Repeat("{},", 9_999)+`{"at":1}]}`).
 			problem(http.StatusBadRequest, codeInvalid, "triggers[9999].at")
-		equal(t, "executions", len(decode[executionsJSON](r.get(base+"/executions")).Items), 0)
+		equal(t, "executions", len(decode[apijson.Executions](r.get(base+"/executions")).Items), 0)
 	})
 	equal(t, "limits", [3]int{entriesMax(100), entriesMax(1 << 20), entriesMax(3 << 20)}, [3]int{10_000, 10_000, 30_000})
 }
@@ -39,11 +40,11 @@ func TestPagesOfLargePayloadsAreShort(t *testing.T) {
 			r.put(chronos.Job{ID: fmt.Sprint(i), Payload: payload})
 			r.put(chronos.Job{ID: "0", Payload: payload, Priority: i})
 		}
-		jobs := decode[jobsJSON](r.get(base + "/jobs"))
-		moreJobs := decode[jobsJSON](r.get(base + "/jobs?cursor=" + jobs.NextCursor))
+		jobs := decode[apijson.Jobs](r.get(base + "/jobs"))
+		moreJobs := decode[apijson.Jobs](r.get(base + "/jobs?cursor=" + jobs.NextCursor))
 		equal(t, "jobs", fmt.Sprint(len(jobs.Items), len(moreJobs.Items), moreJobs.NextCursor), "8 1")
-		versions := decode[versionsJSON](r.get(base + "/jobs/0:versions"))
-		older := decode[versionsJSON](r.get(base + "/jobs/0:versions?cursor=" + versions.NextCursor))
+		versions := decode[apijson.Versions](r.get(base + "/jobs/0:versions"))
+		older := decode[apijson.Versions](r.get(base + "/jobs/0:versions?cursor=" + versions.NextCursor))
 		equal(t, "versions", fmt.Sprint(len(versions.Items), len(older.Items), older.NextCursor), "8 1")
 	})
 }

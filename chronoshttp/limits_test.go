@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestLimitsAreDocumented(t *testing.T) {
@@ -35,15 +36,15 @@ func TestAnswersAtTheirLimits(t *testing.T) {
 		for _, limit := range []int{29, 30} {
 			cut := limit < 30
 			r.h.limits.failures, r.h.limits.grouped, r.h.limits.selected = limit, limit, limit
-			equal(t, "list", decode[jobsJSON](r.get(base+"/jobs")).FailuresCut, cut)
-			sum := decode[summaryJSON](r.get(base + fmt.Sprint("/jobs:summary?q=CUSTOMER&up_to=", limit)))
+			equal(t, "list", decode[apijson.Jobs](r.get(base+"/jobs")).FailuresCut, cut)
+			sum := decode[apijson.Summary](r.get(base + fmt.Sprint("/jobs:summary?q=CUSTOMER&up_to=", limit)))
 			equal(t, "summary", [3]any{sum.FailuresCut, sum.IsFloor, sum.Total}, [3]any{cut, cut, limit})
-			groups := decode[errorGroupsJSON](r.get(base + "/executions:errors"))
+			groups := decode[apijson.ErrorGroups](r.get(base + "/executions:errors"))
 			equal(t, "errors", [2]any{groups.IsFloor, groups.Items[0].Count}, [2]any{cut, limit})
 			if got := r.call("POST", base+"/executions:cancel?stage=waiting", nil); cut {
 				got.problem(http.StatusBadRequest, codeInvalid, "query")
 			} else {
-				equal(t, "canceled", decode[changedJSON](got).Count, 30)
+				equal(t, "canceled", decode[apijson.Changed](got).Count, 30)
 			}
 		}
 	})
@@ -76,7 +77,7 @@ func TestSimulationAboveTheLimit(t *testing.T) {
 		for name, body := range map[string]object{
 			"stored": {}, "named": {"jobs": ids}, "drafts": {"drafts": drafts}, "both": {"jobs": ids[1:], "drafts": drafts[:1]},
 		} {
-			sim := decode[simulationJSON](r.call("POST", base+"/simulate", body).want(http.StatusOK))
+			sim := decode[apijson.Simulation](r.call("POST", base+"/simulate", body).want(http.StatusOK))
 			equal(t, name+": marks", [3]any{sim.Sampled, sim.Complete, len(sim.Cut)}, [3]any{true, false, 1})
 			equal(t, name+": estimate", [2]int{sim.AllJobs, sim.Total}, [2]int{30, 7 * 30})
 			equal(t, name+": within the limit", len(sim.Jobs) <= 10, true)
@@ -93,8 +94,8 @@ func TestSimulationOfASample(t *testing.T) {
 		}
 		_, err := r.s.PutAll(t.Context(), jobs)
 		equal(t, "error", err, nil)
-		week := func(r *rig, body object) simulationJSON {
-			return decode[simulationJSON](r.call("POST", base+"/simulate", body).want(http.StatusOK))
+		week := func(r *rig, body object) apijson.Simulation {
+			return decode[apijson.Simulation](r.call("POST", base+"/simulate", body).want(http.StatusOK))
 		}
 		r.h.limits.simulated = len(jobs)
 		sim := week(r, object{"skip_frequent": true})
@@ -103,7 +104,7 @@ func TestSimulationOfASample(t *testing.T) {
 		r.h.limits.simulated--
 		sim = week(r, object{"sample": 500, "skip_frequent": true})
 		equal(t, "estimate", [4]any{sim.Sampled, sim.AllJobs, sim.Total, sim.Frequent}, [4]any{true, 3002, 7 * 3001, 1})
-		equal(t, "the small kind", sim.Load[0], loadJSON{epoch.Add(2 * time.Hour), 1})
+		equal(t, "the small kind", sim.Load[0], apijson.Load{At: epoch.Add(2 * time.Hour), Count: 1})
 		if at8 := sim.Load[1].Count; len(sim.Jobs) > 500 || at8 < 1300 || at8 > 1700 {
 			t.Errorf("%d jobs were simulated, and %d are due at 08:00", len(sim.Jobs), at8)
 		}

@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var memberRoutes = []route{
 	{
-		method: "POST", path: base + "/cluster:recover", action: ActionRecover, name: "recoverCluster", body: recoverJSON{}, empty: true,
+		method: "POST", path: base + "/cluster:recover", action: ActionRecover, name: "recoverCluster", body: apijson.Recover{}, empty: true,
 		doc: "Continue a cluster that has lost its majority from its running nodes; without a confirmation, only show the plan. " +
 			"It needs no leader, and answers 409 while a majority answers; only if the program allows that",
-		status: http.StatusOK, result: recoveryJSON{}, run: recoverCluster,
+		status: http.StatusOK, result: apijson.Recovery{}, run: recoverCluster,
 	},
 	{
 		method: "DELETE", path: base + "/cluster/members/{id}", action: ActionRemoveMember, name: "removeMember",
@@ -23,30 +24,9 @@ var memberRoutes = []route{
 	},
 }
 
-// recoverJSON is a request for a recovery.
-type recoverJSON struct {
-	Confirmation string `json:"confirmation,omitempty" doc:"the confirmation of the plan to carry out; absent: nothing is changed"`
-}
-
-// recoveryJSON is the plan of a recovery.
-type recoveryJSON struct {
-	Confirmation string         `json:"confirmation" doc:"carries out this plan, and no other"`
-	Done         bool           `json:"done" doc:"the plan was carried out; then lost is empty, and newest_write is absent"`
-	Survivors    []string       `json:"survivors" doc:"the nodes that go on"`
-	Leader       string         `json:"leader" doc:"the survivor with the most complete log"`
-	Lost         []lostNodeJSON `json:"lost" doc:"the members that are given up"`
-	NewestWrite  time.Time      `json:"newest_write,omitzero" doc:"later writes are lost if they have reached only the nodes that are given up"`
-}
-
-// lostNodeJSON is a member that a recovery gives up.
-type lostNodeJSON struct {
-	Node   string `json:"node" doc:"its name"`
-	Reason string `json:"reason" doc:"why, for people"`
-}
-
 // recoverCluster plans a recovery, or carries one out.
 func recoverCluster(c *call) error {
-	var req recoverJSON
+	var req apijson.Recover
 	if err := c.requireForCluster(); err != nil {
 		return err
 	}
@@ -58,11 +38,11 @@ func recoverCluster(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := recoveryJSON{
-		Confirmation: r.Confirmation, Done: r.Done, Survivors: r.Survivors, Leader: r.Leader, Lost: []lostNodeJSON{}, NewestWrite: r.NewestWrite,
+	out := apijson.Recovery{
+		Confirmation: r.Confirmation, Done: r.Done, Survivors: r.Survivors, Leader: r.Leader, Lost: []apijson.LostNode{}, NewestWrite: r.NewestWrite,
 	}
 	for _, node := range slices.Sorted(maps.Keys(r.Lost)) {
-		out.Lost = append(out.Lost, lostNodeJSON{node, r.Lost[node]})
+		out.Lost = append(out.Lost, apijson.LostNode{Node: node, Reason: r.Lost[node]})
 	}
 	return c.send(out)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -33,15 +34,15 @@ func TestRecoverAndRemove(t *testing.T) {
 		time.Sleep(time.Second)
 		r.call("DELETE", membersPath+"c", nil).problem(http.StatusServiceUnavailable, codeNoLeader, "")
 
-		var plan, done recoveryJSON
+		var plan, done apijson.Recovery
 		r.call("POST", recoverPath, nil).want(http.StatusOK).into(&plan)
 		if plan.Done || plan.NewestWrite.IsZero() || !slices.Equal(plan.Survivors, []string{"a", "b"}) || plan.Leader != "a" ||
-			!slices.Equal(plan.Lost, []lostNodeJSON{{"c", "it does not answer"}, {"d", "it does not answer"}}) {
+			!slices.Equal(plan.Lost, []apijson.LostNode{{Node: "c", Reason: "it does not answer"}, {Node: "d", Reason: "it does not answer"}}) {
 			t.Errorf("%+v", plan)
 		}
 		r.call("POST", recoverPath, `{"confirm": true}`).problem(http.StatusBadRequest, codeInvalid, "")
-		r.call("POST", recoverPath, recoverJSON{"yes"}).problem(http.StatusConflict, codeConflict, "")
-		r.call("POST", recoverPath, recoverJSON{plan.Confirmation}).want(http.StatusOK).into(&done)
+		r.call("POST", recoverPath, apijson.Recover{Confirmation: "yes"}).problem(http.StatusConflict, codeConflict, "")
+		r.call("POST", recoverPath, apijson.Recover{Confirmation: plan.Confirmation}).want(http.StatusOK).into(&done)
 		equal(t, "done", done.Done, true)
 
 		time.Sleep(3 * time.Second)

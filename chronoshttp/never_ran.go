@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -13,17 +14,6 @@ var (
 	paramOwed     = param{name: "owed", kind: "boolean", doc: "true: only what a finding counts: no later run has made up for it"}
 	paramWanted   = param{name: "wanted", kind: "boolean", doc: "true: not what was left out on purpose, is backfilled, or belongs to a schedule that is removed or has ended before it; executions:redrive always adds this"}
 )
-
-// neverRanJSON counts work that never ran.
-type neverRanJSON struct {
-	Count       int       `json:"count" doc:"how many runs a redrive makes, unless max_runs stops it: one for each due time"`
-	IsFloor     bool      `json:"count_is_floor,omitempty" doc:"there may be more: counting has stopped after up_to records"`
-	InCutRanges int       `json:"in_cut_ranges" doc:"how many of them are in ranges that reach beyond from or to, which executions:dismiss leaves"`
-	Records     int       `json:"records" doc:"how many records have the others"`
-	At          time.Time `json:"at" doc:"when counting began"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
-}
 
 func countNeverRan(c *call) error {
 	q, bound, err := c.boundedQuery()
@@ -39,8 +29,8 @@ func countNeverRan(c *call) error {
 }
 
 // countLateRuns is the dry run of RedriveAll with Query.NeverRan. It counts up to bound records.
-func (c *call) countLateRuns(q chronos.Query, bound int) (neverRanJSON, error) {
-	out := neverRanJSON{At: time.Now().UTC()}
+func (c *call) countLateRuns(q chronos.Query, bound int) (apijson.NeverRan, error) {
+	out := apijson.NeverRan{At: time.Now().UTC()}
 	q.NeverRan = true
 	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) {
 		s.Narrowing.Wanted = true

@@ -6,20 +6,21 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestListNotableChanges(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "a"})
-		x := decode[executionJSON](r.call("POST", base+"/jobs/a:trigger", `{"at": "2001-01-01T00:00:00Z"}`).want(http.StatusAccepted))
+		x := decode[apijson.Execution](r.call("POST", base+"/jobs/a:trigger", `{"at": "2001-01-01T00:00:00Z"}`).want(http.StatusAccepted))
 		time.Sleep(time.Hour)
 		r.call("POST", base+"/executions:cancel?job=a&note=a+test", nil).want(http.StatusOK)
 		time.Sleep(time.Hour)
 		r.call("POST", base+"/jobs/a:pause", nil).want(http.StatusOK)
-		equal(t, "canceled by", decode[executionJSON](r.get(base+"/executions/"+x.ID)).CanceledBy, "ann")
+		equal(t, "canceled by", decode[apijson.Execution](r.get(base+"/executions/"+x.ID)).CanceledBy, "ann")
 
-		list := func(query string) notableChangesJSON {
-			return decode[notableChangesJSON](r.get(base + "/changes:notable?" + query).want(http.StatusOK))
+		list := func(query string) apijson.NotableChanges {
+			return decode[apijson.NotableChanges](r.get(base + "/changes:notable?" + query).want(http.StatusOK))
 		}
 		first := list("limit=1")
 		equal(t, "the newest", first.Items[0].Kind, chronos.ChangeJobsPaused)

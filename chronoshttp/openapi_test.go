@@ -21,6 +21,7 @@ import (
 	"unicode"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var update = flag.Bool("update", false, "write openapi.json anew")
@@ -89,7 +90,7 @@ func (b *builder) document() object {
 			b.schema(reflect.TypeOf(rt.result))
 		}
 	}
-	b.schema(reflect.TypeFor[problem]())
+	b.schema(reflect.TypeFor[apijson.Problem]())
 	b.closed = true
 	for _, rt := range routes {
 		at, ok := paths[rt.path].(object)
@@ -104,8 +105,8 @@ func (b *builder) document() object {
 		at[key] = b.operation(rt)
 	}
 	b.closed = false
-	b.schema(reflect.TypeFor[resetJSON]())
-	b.schema(reflect.TypeFor[beatJSON]())
+	b.schema(reflect.TypeFor[apijson.Reset]())
+	b.schema(reflect.TypeFor[apijson.Beat]())
 	return object{
 		"openapi": "3.1.0",
 		"info": object{
@@ -168,12 +169,12 @@ func (b *builder) operation(rt route) object {
 		}
 		answer["content"] = object{media: object{"schema": b.schema(reflect.TypeOf(rt.result))}}
 	}
-	if reflect.TypeOf(rt.result) == reflect.TypeFor[jobJSON]() {
+	if reflect.TypeOf(rt.result) == reflect.TypeFor[apijson.Job]() {
 		answer["headers"] = object{"ETag": object{"description": "the version", "schema": object{"type": "string"}}}
 	}
 	op["responses"] = object{
 		strconv.Itoa(rt.status): answer,
-		"default":               object{"description": "it went wrong", "content": object{"application/problem+json": object{"schema": b.schema(reflect.TypeFor[problem]())}}},
+		"default":               object{"description": "it went wrong", "content": object{"application/problem+json": object{"schema": b.schema(reflect.TypeFor[apijson.Problem]())}}},
 	}
 	return op
 }
@@ -208,7 +209,7 @@ func (b *builder) schema(t reflect.Type) object {
 		return object{"type": "string", "format": "binary"}
 	case rawType:
 		return object{}
-	case reflect.TypeFor[duration]():
+	case reflect.TypeFor[apijson.Duration]():
 		return object{"type": "string", "pattern": `^-?0?([0-9.]+(ns|us|µs|ms|s|m|h))+$`, "examples": []string{"1m30s"}}
 	}
 	switch t.Kind() {
@@ -481,13 +482,13 @@ func (d description) checkObject(path string, schema object, v any) (wrong []str
 // and is read back.
 func TestDurations(t *testing.T) {
 	for _, d := range []time.Duration{0, 1, -1, 1500, time.Millisecond, 90 * time.Second, -time.Hour, math.MaxInt64} {
-		text, _ := duration(d).MarshalText()
-		var back duration
+		text, _ := apijson.Duration(d).MarshalText()
+		var back apijson.Duration
 		if err := back.UnmarshalText(text); err != nil || time.Duration(back) != d {
 			t.Errorf("%v: %s, %v", d, text, err)
 		}
 		b := &builder{t: t}
-		if p := b.schema(reflect.TypeFor[duration]())["pattern"].(string); !regexp.MustCompile(p).Match(text) {
+		if p := b.schema(reflect.TypeFor[apijson.Duration]())["pattern"].(string); !regexp.MustCompile(p).Match(text) {
 			t.Errorf("%s does not match %s", text, p)
 		}
 	}
@@ -503,11 +504,11 @@ func TestWholeJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var d definitionJSON
+	var d apijson.Definition
 	if err := json.Unmarshal(b, &d); err != nil {
 		t.Fatal(err)
 	}
-	back, err := d.toJob(j.ID)
+	back, err := toJob(d, j.ID)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,29 +3,9 @@ package chronoshttp
 import (
 	"fmt"
 	"strconv"
-	"time"
 
-	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
-
-// parentJSON is the end of an execution that another one follows.
-type parentJSON struct {
-	ID              string         `json:"id" doc:"of the execution"`
-	Job             string         `json:"job" doc:"whose execution it is"`
-	Status          chronos.Status `json:"status" doc:"how it ended"`
-	Reason          chronos.Reason `json:"reason,omitempty" doc:"why it ended so"`
-	Error           string         `json:"error,omitempty" doc:"of its last attempt"`
-	Output          *string        `json:"output,omitempty" doc:"of its last attempt, if it is text"`
-	OutputBase64    string         `json:"output_base64,omitempty" doc:"the same, if it is not text"`
-	OutputTruncated bool           `json:"output_truncated,omitempty" doc:"the output was longer"`
-	EndedAt         time.Time      `json:"ended_at" doc:"when its end was committed"`
-}
-
-// parentsJSON is a page of them.
-type parentsJSON struct {
-	Items      []parentJSON `json:"items" doc:"oldest first"`
-	NextCursor string       `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-}
 
 // listParents answers with the executions that an execution follows, as far as the caller may read them. The cursor is
 // the number of parents on the earlier pages.
@@ -41,7 +21,7 @@ func listParents(c *call) error {
 			return invalid("cursor", fmt.Sprintf("%q is not one of this list", text))
 		}
 	}
-	out := parentsJSON{Items: []parentJSON{}}
+	out := apijson.Parents{Items: []apijson.Parent{}}
 	n := 0
 	size := 0
 	for p, err := range c.sched().Parents(c.ctx, c.id) {
@@ -60,7 +40,7 @@ func listParents(c *call) error {
 			break
 		}
 		size += len(p.Output)
-		one := parentJSON{
+		one := apijson.Parent{
 			ID: p.ID, Job: p.Job, Status: p.Status, Reason: p.Reason, Error: p.Error, OutputTruncated: p.OutputTruncated, EndedAt: p.EndedAt,
 		}
 		one.Output, one.OutputBase64 = asText(p.Output)

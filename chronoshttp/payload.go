@@ -6,18 +6,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // previewBytes is how much of a payload a list shows.
 const previewBytes = 200
 
 var paramPreviews = param{name: "payloads", kind: "boolean", doc: "true: with the beginnings of the payloads that the caller may read"}
-
-// payloadJSON is the payload of a trigger. It has neither field if none is kept.
-type payloadJSON struct {
-	Payload       *string `json:"payload,omitempty" doc:"if it is text"`
-	PayloadBase64 string  `json:"payload_base64,omitempty" doc:"if it is no text"`
-}
 
 var errPayloadsDisabled = problem{Status: http.StatusForbidden, Code: codeForbidden,
 	Detail: "payloads of triggers may have the data of customers, so the program has to allow reading them: Config.AllowPayloads of chronoshttp"}
@@ -31,7 +26,7 @@ func getPayload(c *call) error {
 	if err != nil {
 		return err
 	}
-	var out payloadJSON
+	var out apijson.Payload
 	out.Payload, out.PayloadBase64 = asText(payload)
 	if payload != nil && len(payload) == 0 {
 		out.Payload = new(string)
@@ -39,26 +34,19 @@ func getPayload(c *call) error {
 	return c.send(out)
 }
 
-// previewJSON is the beginning of a payload.
-type previewJSON struct {
-	Text  string `json:"text,omitempty" doc:"its first 200 bytes, in whole characters; absent if it is no text"`
-	Cut   bool   `json:"cut,omitempty" doc:"the text goes on"`
-	Bytes int    `json:"bytes" doc:"the size of the whole payload"`
-}
-
 // previewOf returns the beginning of a payload, nil if it is empty. The result shares no memory with the payload.
-func previewOf(payload []byte) *previewJSON {
+func previewOf(payload []byte) *apijson.Preview {
 	if len(payload) == 0 {
 		return nil
 	}
 	if !utf8.Valid(payload) {
-		return &previewJSON{Bytes: len(payload)}
+		return &apijson.Preview{Bytes: len(payload)}
 	}
 	end := min(len(payload), previewBytes)
 	for end < len(payload) && !utf8.RuneStart(payload[end]) {
 		end--
 	}
-	return &previewJSON{Text: string(payload[:end]), Cut: end < len(payload), Bytes: len(payload)}
+	return &apijson.Preview{Text: string(payload[:end]), Cut: end < len(payload), Bytes: len(payload)}
 }
 
 // A previewer shows the executions of one list, with the beginnings of their payloads. It holds one payload at a time.
@@ -81,7 +69,7 @@ func (c *call) canReadPayload(x chronos.Execution) bool {
 }
 
 // show converts an execution for a list.
-func (p *previewer) show(x chronos.Execution) (executionJSON, error) {
+func (p *previewer) show(x chronos.Execution) (apijson.Execution, error) {
 	out := showExecution(x, false)
 	if p.left <= 0 || !x.HasPayload || !p.canReadPayload(x) {
 		return out, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestPayloadPreviews(t *testing.T) {
@@ -17,22 +18,22 @@ func TestPayloadPreviews(t *testing.T) {
 		for _, payload := range []string{"", "\xff\x00", strings.Repeat("€", 1000), "to ann"} {
 			newest = r.enqueue("mail", 1, chronos.TriggerRequest{At: epoch.Add(time.Hour), Payload: []byte(payload)})[0].ID
 		}
-		previews := func(r *rig, query string) (all [4]previewJSON) {
-			for i, x := range decode[executionsJSON](r.get(base + "/executions?" + query).want(http.StatusOK)).Items {
-				all[i] = *cmp.Or(x.PayloadPreview, &previewJSON{})
+		previews := func(r *rig, query string) (all [4]apijson.Preview) {
+			for i, x := range decode[apijson.Executions](r.get(base + "/executions?" + query).want(http.StatusOK)).Items {
+				all[i] = *cmp.Or(x.PayloadPreview, &apijson.Preview{})
 			}
 			return all
 		}
-		short := previewJSON{Text: "to ann", Bytes: 6}
-		long := previewJSON{Text: strings.Repeat("€", 66), Cut: true, Bytes: 3000}
-		equal(t, "all", previews(r, "payloads=true"), [4]previewJSON{short, long, {Bytes: 2}})
-		equal(t, "not asked for", previews(r, ""), [4]previewJSON{})
+		short := apijson.Preview{Text: "to ann", Bytes: 6}
+		long := apijson.Preview{Text: strings.Repeat("€", 66), Cut: true, Bytes: 3000}
+		equal(t, "all", previews(r, "payloads=true"), [4]apijson.Preview{short, long, {Bytes: 2}})
+		equal(t, "not asked for", previews(r, ""), [4]apijson.Preview{})
 		readsOne := r.as(allowing(func(a Access) bool { return a.Action == ActionRead || a.Execution == newest }))
-		equal(t, "one is allowed", previews(readsOne, "payloads=true"), [4]previewJSON{short})
+		equal(t, "one is allowed", previews(readsOne, "payloads=true"), [4]apijson.Preview{short})
 		r.h.limits.previewed = 1000
-		equal(t, "beyond the limit", previews(r, "payloads=true"), [4]previewJSON{short, long})
+		equal(t, "beyond the limit", previews(r, "payloads=true"), [4]apijson.Preview{short, long})
 		r.h.config.AllowPayloads = false
-		equal(t, "the program allows none", previews(r, "payloads=true"), [4]previewJSON{})
+		equal(t, "the program allows none", previews(r, "payloads=true"), [4]apijson.Preview{})
 	})
 }
 
@@ -47,7 +48,7 @@ func TestListOutlastsAnErasureBeforeItsPreview(t *testing.T) {
 			}
 			return true
 		}))
-		items := decode[executionsJSON](erasing.get(base + "/executions?payloads=true").want(http.StatusOK)).Items
+		items := decode[apijson.Executions](erasing.get(base + "/executions?payloads=true").want(http.StatusOK)).Items
 		equal(t, "preview", items[0].PayloadPreview, nil)
 	})
 }

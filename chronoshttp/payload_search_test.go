@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // mailsToAda makes a failed and a waiting mail, and a waiting invoice. It returns the ID of the waiting mail.
@@ -33,7 +34,7 @@ func TestSearchInPayloadsAndByID(t *testing.T) {
 			hidden bool
 		}
 		find := func(r *rig, query string) result {
-			page := decode[executionsJSON](r.get(base + "/executions?" + query).want(http.StatusOK))
+			page := decode[apijson.Executions](r.get(base + "/executions?" + query).want(http.StatusOK))
 			return result{len(page.Items), page.PayloadsHidden}
 		}
 		equal(t, "all", find(r, "payload=ADA@example.com"), result{found: 3})
@@ -44,7 +45,7 @@ func TestSearchInPayloadsAndByID(t *testing.T) {
 		equal(t, "the payloads of one job", find(readsMails, "payload=ada@"), result{2, true})
 		equal(t, "none of them has it", find(readsMails, "payload=eve@"), result{0, true})
 		countsLack := func(r *rig) bool {
-			return decode[countsJSON](r.get(base + "/executions:counts?payload=ada@")).PayloadsHidden
+			return decode[apijson.Counts](r.get(base + "/executions:counts?payload=ada@")).PayloadsHidden
 		}
 		equal(t, "the counts lack payloads", [2]bool{countsLack(readsMails), countsLack(r)}, [2]bool{true, false})
 		equal(t, "no execution to search", find(readsMails, "payload=ada@&status=running"), result{})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -25,19 +26,6 @@ func (c *call) phase() (bridge.Phase, error) {
 	return "", invalid(paramPhase.name, fmt.Sprintf("is %q; use due, booked, sleeping, retrying or running", phase))
 }
 
-// unfinishedJSON counts unfinished executions by phase.
-type unfinishedJSON struct {
-	Count    int       `json:"count" doc:"all of them; each is in one of the five phases"`
-	Due      int       `json:"due" doc:"their time has come, and they wait for a node, a slot, their turn or the end of a pause: the backlog"`
-	Booked   int       `json:"booked" doc:"they wait for the time of their first attempt, as a reminder for tomorrow does"`
-	Sleeping int       `json:"sleeping" doc:"their handlers sleep"`
-	Retrying int       `json:"retrying" doc:"they wait for the time of a further attempt"`
-	Running  int       `json:"running" doc:"a node runs them"`
-	At       time.Time `json:"at" doc:"when counting began; as the parameter to of executions:cancel, it leaves out what comes later"`
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
-}
-
 // countUnfinished answers with the number of executions in each phase. It reads the record of each.
 func countUnfinished(c *call) error {
 	began := time.Now().UTC()
@@ -50,7 +38,7 @@ func countUnfinished(c *call) error {
 	}
 	q.Status = unfinishedAmong(q.Status)
 	if len(q.Status) == 0 {
-		return c.send(unfinishedJSON{At: began})
+		return c.send(apijson.Unfinished{At: began})
 	}
 	phases := bridge.PhaseCounts{}
 	ctx := bridge.WithScope(c.onlyReadable(), func(s *bridge.Scope) { s.Phases = &phases })
@@ -58,7 +46,7 @@ func countUnfinished(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(unfinishedJSON{
+	return c.send(apijson.Unfinished{
 		Count: total, Due: phases[bridge.PhaseDue], Booked: phases[bridge.PhaseBooked], Sleeping: phases[bridge.PhaseSleeping],
 		Retrying: phases[bridge.PhaseRetrying], Running: phases[bridge.PhaseRunning], At: began, PayloadsHidden: c.payloadsHidden,
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // enqueue triggers a job n times, and lets a second pass.
@@ -22,9 +23,9 @@ func (r *rig) enqueue(job string, n int, req chronos.TriggerRequest) []chronos.E
 	return items
 }
 
-func (r *rig) unfinished(query string) unfinishedJSON {
+func (r *rig) unfinished(query string) apijson.Unfinished {
 	r.t.Helper()
-	n := decode[unfinishedJSON](r.get(base + "/executions:unfinished?" + query).want(http.StatusOK))
+	n := decode[apijson.Unfinished](r.get(base + "/executions:unfinished?" + query).want(http.StatusOK))
 	n.At = time.Time{}
 	return n
 }
@@ -46,7 +47,7 @@ func TestCancelOnlyTheBacklog(t *testing.T) {
 		r.enqueue("mail", 2, chronos.TriggerRequest{Note: "fail"})
 		r.enqueue("mail", 11, chronos.TriggerRequest{})
 		r.enqueue("mail", 50, chronos.TriggerRequest{At: epoch.Add(24 * time.Hour)})
-		for query, want := range map[string]unfinishedJSON{
+		for query, want := range map[string]apijson.Unfinished{
 			"job=mail":       {Count: 66, Due: 10, Booked: 50, Sleeping: 3, Retrying: 2, Running: 1},
 			"stage=waiting":  {Count: 63, Due: 10, Booked: 50, Sleeping: 3},
 			"limit=52":       {Count: 52, Due: 2, Booked: 50},
@@ -58,8 +59,8 @@ func TestCancelOnlyTheBacklog(t *testing.T) {
 		for _, phase := range []string{"", "late"} {
 			r.call("POST", base+"/executions:cancel?job=mail&phase="+phase, nil).problem(http.StatusBadRequest, codeInvalid, "phase")
 		}
-		equal(t, "canceled", decode[changedJSON](r.call("POST", base+"/executions:cancel?phase=due", nil)).Count, 10)
-		equal(t, "left", r.unfinished(""), unfinishedJSON{Count: 56, Booked: 50, Sleeping: 3, Retrying: 2, Running: 1})
+		equal(t, "canceled", decode[apijson.Changed](r.call("POST", base+"/executions:cancel?phase=due", nil)).Count, 10)
+		equal(t, "left", r.unfinished(""), apijson.Unfinished{Count: 56, Booked: 50, Sleeping: 3, Retrying: 2, Running: 1})
 	})
 }
 
@@ -69,10 +70,10 @@ func TestReminderDoesNotJoinACountedBacklog(t *testing.T) {
 		equal(t, "pause", r.s.Pause(t.Context(), "mail", ""), nil)
 		r.enqueue("mail", 2, chronos.TriggerRequest{})
 		r.enqueue("mail", 5, chronos.TriggerRequest{At: epoch.Add(time.Minute)})
-		counted := decode[unfinishedJSON](r.get(base + "/executions:unfinished"))
+		counted := decode[apijson.Unfinished](r.get(base + "/executions:unfinished"))
 		r.pass(time.Minute)
-		canceled := decode[changedJSON](r.call("POST", base+"/executions:cancel?phase=due&to="+counted.At.Format(time.RFC3339Nano), nil))
+		canceled := decode[apijson.Changed](r.call("POST", base+"/executions:cancel?phase=due&to="+counted.At.Format(time.RFC3339Nano), nil))
 		equal(t, "counted and canceled", [2]int{counted.Due, canceled.Count}, [2]int{2, 2})
-		equal(t, "left", r.unfinished(""), unfinishedJSON{Count: 5, Due: 5})
+		equal(t, "left", r.unfinished(""), apijson.Unfinished{Count: 5, Due: 5})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -64,31 +65,13 @@ var titles = map[string]string{
 
 const problemDocs = "https://github.com/chronos-go/chronos/blob/main/docs/http.md#"
 
-// problem is an error as RFC 9457 has it.
+// problem is an error with the answer that it leads to.
 type problem struct {
-	Type      string         `json:"type" doc:"a page that explains the code"`
-	Title     string         `json:"title" doc:"what the code means, always the same text"`
-	Status    int            `json:"status" doc:"the status of the answer"`
-	Code      string         `json:"code" doc:"what went wrong, for programs"`
-	Detail    string         `json:"detail,omitempty" doc:"what went wrong, for people"`
-	Errors    []fieldProblem `json:"errors,omitempty" doc:"the fields that are not valid"`
-	Uncertain bool           `json:"uncertain,omitempty" doc:"the call may have taken effect all the same, or may yet"`
-	Version   uint64         `json:"version,omitempty" doc:"the version that the job has, when another one was expected"`
-	Unchanged bool           `json:"unchanged,omitempty" doc:"with precondition-failed of a put: that version has the definition that was sent, as after a lost answer"`
-	Unapplied bool           `json:"unapplied,omitempty" doc:"with precondition-failed: no earlier request with this Chronos-Request-Id has taken effect either; absent: that is unknown"`
-	Stored    []string       `json:"stored,omitempty" doc:"of a list of triggers: the IDs of the executions that were stored before the error, in order"`
-	Level     *levelRiseJSON `json:"level,omitempty" doc:"with raises-level: how the call would raise it"`
-	Time      int64          `json:"time,omitempty" doc:"with late: the header Chronos-Time, which a proxy may remove"`
+	apijson.Problem
 
 	challenge string
 	allow     string
 	isRoutine bool // it needs no warning in the log, whatever its status
-}
-
-// fieldProblem names what is wrong with one field.
-type fieldProblem struct {
-	Field  string `json:"field" doc:"the field of the body, the parameter or the header"`
-	Detail string `json:"detail" doc:"what is wrong, and what would be right"`
 }
 
 // Error makes a problem an error.
@@ -96,7 +79,7 @@ func (p problem) Error() string { return p.Code + ": " + p.Detail }
 
 // invalid is a problem with one field.
 func invalid(field, detail string) problem {
-	return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: field + " " + detail, Errors: []fieldProblem{{field, detail}}}
+	return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: field + " " + detail, Errors: []apijson.FieldProblem{{Field: field, Detail: detail}}}
 }
 
 // sentinels are the errors of chronos and what becomes of them. The first one
@@ -142,7 +125,7 @@ func problemOf(err error) problem {
 		}
 	}
 	if bad, ok := errors.AsType[*chronos.FieldError](err); ok {
-		p.Errors = []fieldProblem{{fieldName(bad.Field), bad.Reason}}
+		p.Errors = []apijson.FieldProblem{{Field: fieldName(bad.Field), Detail: bad.Reason}}
 		p.Detail = p.Errors[0].Field + " " + bad.Reason
 	}
 	p.Uncertain = errors.Is(err, chronos.ErrUncertain)
@@ -197,7 +180,7 @@ func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem)
 	p.Detail = bridge.Shorten(p.Detail)
 	p.Errors = slices.Clone(p.Errors) // a problem may be shared
 	for i, e := range p.Errors {
-		p.Errors[i] = fieldProblem{bridge.Shorten(e.Field), bridge.Shorten(e.Detail)}
+		p.Errors[i] = apijson.FieldProblem{Field: bridge.Shorten(e.Field), Detail: bridge.Shorten(e.Detail)}
 	}
 	h.tellTime(w)
 	header := w.Header()
@@ -215,7 +198,7 @@ func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem)
 	if p.Status == http.StatusServiceUnavailable {
 		header.Set("Retry-After", "1")
 	}
-	b, err := json.Marshal(p)
+	b, err := json.Marshal(p.Problem)
 	if err != nil { // a problem has only texts
 		h.log.Error("chronoshttp: problem", "error", err,
 			"advice", "if this repeats, run chronos status against this node")

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestProblemOf(t *testing.T) {
@@ -115,6 +116,6 @@ func TestFailedRequestIsLogged(t *testing.T) {
 		_ = r.s.Close()
 		r.get(base + "/jobs/none").want(http.StatusServiceUnavailable)
 		equal(t, "lines", strings.Count(log.String(), "request failed"), 1)
-		equal(t, "handlers of a closed scheduler", len(decode[clusterJSON](r.get(base+"/cluster")).Handlers), 3)
+		equal(t, "handlers of a closed scheduler", len(decode[apijson.Cluster](r.get(base+"/cluster")).Handlers), 3)
 	})
 }

@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // addPruned adds to a page the time up to which retention may have removed executions of the query.
-func (c *call) addPruned(out *executionsJSON, q chronos.Query) (err error) {
+func (c *call) addPruned(out *apijson.Executions, q chronos.Query) (err error) {
 	out.PrunedUpTo, err = c.sched().PrunedUpTo(c.ctx, q)
 	if errors.Is(err, chronos.ErrConflict) { // the feature level does not record it
 		out.PrunedUnknown = true

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // The time for all jobs is the end of an execution of any of them.
@@ -25,7 +26,7 @@ func TestPrunedUpToTellsNothingOfOtherJobs(t *testing.T) {
 			{r, "", epoch.Add(3 * time.Hour)}, {r, "job=billing/none", epoch.Add(3 * time.Hour)},
 			{team, "job=billing/invoice", epoch}, {team, "", time.Time{}}, {team, "job=billing/none", time.Time{}},
 		} {
-			got := decode[executionsJSON](c.caller.get(base + "/executions?" + c.query).want(http.StatusOK))
+			got := decode[apijson.Executions](c.caller.get(base + "/executions?" + c.query).want(http.StatusOK))
 			if !got.PrunedUpTo.Truncate(time.Minute).Equal(c.want) || got.PrunedUnknown != c.want.IsZero() {
 				t.Errorf("%q, for the team %t: %v, unknown %t", c.query, c.caller == team, got.PrunedUpTo, got.PrunedUnknown)
 			}

@@ -8,16 +8,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // putExamples are the bodies of a PUT that openapi.json shows.
 var putExamples = object{
 	"handler": object{
 		"summary": "Call a function of the program on weekdays at 9, and try three times",
-		"value": putJSON{
-			Definition: definitionJSON{
+		"value": apijson.Put{
+			Definition: apijson.Definition{
 				Schedule: "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI", Handler: "send-invoices", Labels: map[string]string{"team": "billing"},
-				Timeout: duration(5 * time.Minute), Retry: &retryJSON{MaxAttempts: 3},
+				Timeout: apijson.Duration(5 * time.Minute), Retry: &apijson.Retry{MaxAttempts: 3},
 			},
 			Note: "after the outage of Monday",
 		},

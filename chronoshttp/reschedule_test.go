@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -18,9 +19,9 @@ const (
 	previewOfAnn = base + "/schedules:preview?job=digest&group=ann"
 )
 
-func (r *rig) reschedule(text string) rescheduledJSON {
+func (r *rig) reschedule(text string) apijson.Rescheduled {
 	r.t.Helper()
-	return decode[rescheduledJSON](r.call("POST", digestPath+":reschedule", rescheduleJSON{Group: "ann", Schedule: text}).want(http.StatusOK))
+	return decode[apijson.Rescheduled](r.call("POST", digestPath+":reschedule", apijson.Reschedule{Group: "ann", Schedule: text}).want(http.StatusOK))
 }
 
 func (r *rig) payloadOfAnn() string {
@@ -45,7 +46,7 @@ func TestRescheduleKeepsZoneAndPayload(t *testing.T) {
 			{"0 9 * * *; until=2050-01-01; jitter=1s", "0 10 * * *", "0 10 * * *; until=2050-01-01", "jitter=1s"},
 		} {
 			r.schedule("ann", c.old, "news")
-			preview := decode[schedulePreviewJSON](r.call("POST", previewOfAnn, scheduleJSON{c.text}).want(http.StatusOK))
+			preview := decode[apijson.SchedulePreview](r.call("POST", previewOfAnn, apijson.Schedule{Schedule: c.text}).want(http.StatusOK))
 			got := r.reschedule(c.text)
 			equal(t, c.text, [3]string{got.Former, got.Schedule, strings.Join(got.Dropped, " ")}, [3]string{c.old, c.want, c.dropped})
 			equal(t, "preview", fmt.Sprint(preview.Schedule, preview.Next[0], preview.Dropped), fmt.Sprint(got.Schedule, got.NextDue, got.Dropped))
@@ -62,15 +63,15 @@ func TestRescheduleRefuses(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "digest", Handler: "ok"})
 		const path = digestPath + ":reschedule"
-		daily := rescheduleJSON{Group: "ann", Schedule: inBerlin + "@daily"}
+		daily := apijson.Reschedule{Group: "ann", Schedule: inBerlin + "@daily"}
 		r.call("POST", path, daily).want(http.StatusNotFound)
 		r.schedule("ann", inBerlin+"0 9 * * * | 0 5 * * *", "news")
 		for _, text := range []string{"", "soon", "0 10 * * *", inBerlin + "@at 1990-01-01T00:00:00Z"} {
-			r.call("POST", path, rescheduleJSON{Group: "ann", Schedule: text}).problem(http.StatusBadRequest, codeInvalid, "schedule")
+			r.call("POST", path, apijson.Reschedule{Group: "ann", Schedule: text}).problem(http.StatusBadRequest, codeInvalid, "schedule")
 		}
 		r.as(allowing(func(a Access) bool { return a.Action == ActionRead })).call("POST", path, daily).want(http.StatusForbidden)
 		blind := r.as(allowing(func(a Access) bool { return a.Action == ActionTrigger || a.Job == "" }))
-		blind.call("POST", previewOfAnn, scheduleJSON{"@daily"}).want(http.StatusForbidden)
+		blind.call("POST", previewOfAnn, apijson.Schedule{Schedule: "@daily"}).want(http.StatusForbidden)
 		got := blind.reschedule(daily.Schedule)
 		equal(t, "shown to a caller who may not read", got.Former+got.Schedule+got.InWords, "")
 	})
@@ -81,7 +82,7 @@ func TestChangesShowTheOldSchedule(t *testing.T) {
 		r.put(chronos.Job{ID: "digest", Handler: "ok"})
 		listed := func() string {
 			var all []string
-			for _, c := range decode[notableChangesJSON](r.get(base + "/changes:notable?kind=group.scheduled")).Items {
+			for _, c := range decode[apijson.NotableChanges](r.get(base + "/changes:notable?kind=group.scheduled")).Items {
 				all = append(all, c.Selection)
 			}
 			return strings.Join(all, "|")
@@ -106,7 +107,7 @@ func TestRescheduleKeepsTheLevel(t *testing.T) {
 		r.reschedule("@hourly")
 		equal(t, "payload", r.payloadOfAnn(), "news")
 		equal(t, "level", r.s.Status().Level, 7)
-		changes := decode[notableChangesJSON](r.get(base + "/changes:notable"))
+		changes := decode[apijson.NotableChanges](r.get(base + "/changes:notable"))
 		equal(t, "change", changes.Items[0].Selection, `was "@daily", set to "@hourly"`)
 	})
 }
@@ -128,7 +129,7 @@ func TestRescheduleUndoesNoConcurrentChange(t *testing.T) {
 			r.schedule("ann", "@daily", "old")
 			duringEdit("@hourly", func() { r.schedule("ann", "@daily", "new") })
 			equal(t, "payload", r.payloadOfAnn(), "new")
-			duringEdit("@weekly", func() { r.call("POST", digestPath+":unschedule", groupJSON{"ann"}) })
+			duringEdit("@weekly", func() { r.call("POST", digestPath+":unschedule", apijson.Group{Group: "ann"}) })
 			r.get(digestPath + ":schedule?group=ann").want(http.StatusNotFound)
 		}
 	})
@@ -186,15 +187,15 @@ func TestRescheduleKeepsTheDays(t *testing.T) {
 			_, err := r.s.Schedule(t.Context(), "digest", "ann", chronos.Cron(c.old), nil)
 			equal(t, "error", err, nil)
 			drop := strings.Fields(c.drop)
-			preview := r.call("POST", strings.Join(append([]string{previewOfAnn}, drop...), "&drop="), scheduleJSON{c.text})
-			edit := r.call("POST", digestPath+":reschedule", rescheduleJSON{Group: "ann", Schedule: c.text, Drop: drop})
+			preview := r.call("POST", strings.Join(append([]string{previewOfAnn}, drop...), "&drop="), apijson.Schedule{Schedule: c.text})
+			edit := r.call("POST", digestPath+":reschedule", apijson.Reschedule{Group: "ann", Schedule: c.text, Drop: drop})
 			if c.want == refused {
 				preview.want(http.StatusBadRequest)
 				edit.want(http.StatusBadRequest)
 				continue
 			}
-			equal(t, "preview of "+c.text, decode[schedulePreviewJSON](preview.want(http.StatusOK)).Schedule, c.want)
-			equal(t, c.text, decode[rescheduledJSON](edit.want(http.StatusOK)).Schedule, c.want)
+			equal(t, "preview of "+c.text, decode[apijson.SchedulePreview](preview.want(http.StatusOK)).Schedule, c.want)
+			equal(t, c.text, decode[apijson.Rescheduled](edit.want(http.StatusOK)).Schedule, c.want)
 		}
 	})
 }
@@ -206,11 +207,11 @@ func TestRescheduleRevivesNoHashedBill(t *testing.T) {
 			for _, c := range [][2]string{{"H H 2 * *", "0 7 2 * *"}, {"0 7 2 * *", "H H 2 * *"}, {"0 4 2 * *", "H H 2 * *"}} {
 				end := r.schedule(group, c[0], "").NextDue.Add(-time.Second)
 				r.schedule(group, chronos.Cron(c[0]).Until(end).String(), "")
-				preview := r.call("POST", strings.Replace(previewOfAnn, "ann", group, 1), scheduleJSON{c[1]})
-				edit := r.call("POST", digestPath+":reschedule", rescheduleJSON{Group: group, Schedule: c[1]})
-				got := decode[rescheduledJSON](edit.want(http.StatusOK))
+				preview := r.call("POST", strings.Replace(previewOfAnn, "ann", group, 1), apijson.Schedule{Schedule: c[1]})
+				edit := r.call("POST", digestPath+":reschedule", apijson.Reschedule{Group: group, Schedule: c[1]})
+				got := decode[apijson.Rescheduled](edit.want(http.StatusOK))
 				equal(t, "next of "+got.Schedule, got.NextDue, time.Time{})
-				equal(t, "preview", decode[schedulePreviewJSON](preview.want(http.StatusOK)).Schedule, got.Schedule)
+				equal(t, "preview", decode[apijson.SchedulePreview](preview.want(http.StatusOK)).Schedule, got.Schedule)
 			}
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // Every caller learns of a restore, and those who may read all jobs also of its totals.
@@ -19,7 +20,7 @@ func TestRestoreIsShown(t *testing.T) {
 		r.call("POST", base+"/jobs/a:pause", `{"hold_all": true}`).want(http.StatusOK)
 		r.call("POST", base+"/jobs/a:trigger", `{}`)
 		r.put(chronos.Job{ID: "b", Schedule: chronos.Every(time.Minute)})
-		equal(t, "without a restore", decode[clusterJSON](r.get(base+"/cluster")).Restored, nil)
+		equal(t, "without a restore", decode[apijson.Cluster](r.get(base+"/cluster")).Restored, nil)
 		backup = time.Now().UTC()
 		if err := r.s.Backup(t.Context(), &file); err != nil {
 			t.Fatal(err)
@@ -30,9 +31,9 @@ func TestRestoreIsShown(t *testing.T) {
 		if err := r.s.Restore(t.Context(), &file); err != nil {
 			t.Fatal(err)
 		}
-		want := restoredJSON{Backup: backup, At: time.Now().UTC(), RepeatFrom: backup, Missed: 5, Lost: 1}
-		equal(t, "restored", *decode[clusterJSON](r.get(base + "/cluster")).Restored, want)
-		equal(t, "newest change", decode[changesJSON](r.get(base + "/changes?limit=1")).Items[0].Kind, chronos.EventRestored)
+		want := apijson.Restored{Backup: backup, At: time.Now().UTC(), RepeatFrom: backup, Missed: 5, Lost: 1}
+		equal(t, "restored", *decode[apijson.Cluster](r.get(base + "/cluster")).Restored, want)
+		equal(t, "newest change", decode[apijson.Changes](r.get(base + "/changes?limit=1")).Items[0].Kind, chronos.EventRestored)
 
 		team := r.as(func(_ *http.Request, a Access) (string, error) {
 			if a.Job == AllJobs {
@@ -41,7 +42,7 @@ func TestRestoreIsShown(t *testing.T) {
 			return "bob", nil
 		})
 		want.Missed, want.Lost = 0, 0
-		equal(t, "restored, for a team", *decode[clusterJSON](team.get(base + "/cluster")).Restored, want)
-		equal(t, "newest change, for a team", decode[changesJSON](team.get(base + "/changes?limit=1")).Items[0].Kind, chronos.EventJobPut)
+		equal(t, "restored, for a team", *decode[apijson.Cluster](team.get(base + "/cluster")).Restored, want)
+		equal(t, "newest change, for a team", decode[apijson.Changes](team.get(base + "/changes?limit=1")).Items[0].Kind, chronos.EventJobPut)
 	})
 }

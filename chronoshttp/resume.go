@@ -6,20 +6,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
-
-// skippedJSON counts and selects what one pause has skipped. It selects by due times, because pauses without a run
-// between them share a record.
-type skippedJSON struct {
-	Count      int       `json:"count" doc:"how many runs"`
-	IsFloor    bool      `json:"count_is_floor,omitempty" doc:"there may be more"`
-	From       time.Time `json:"from" doc:"they were due at this time or later"`
-	To         time.Time `json:"to" doc:"and at this time or earlier"`
-	EndedFrom  time.Time `json:"ended_from,omitzero" doc:"when the pause began, if that is after from"`
-	Excused    int       `json:"excused,omitempty" doc:"how many of the runs are not owed, as in a group's holiday; executions:redrive leaves them"`
-	ExcusedIDs []string  `json:"excused_ids,omitempty" doc:"their records, oldest first; the redrive of an ID runs them"`
-}
 
 func resumeJob(c *call) error {
 	before, err := c.sched().Get(c.ctx, c.id)
@@ -33,7 +22,7 @@ func resumeJob(c *call) error {
 }
 
 func resumeGroup(c *call) error {
-	var body groupJSON
+	var body apijson.Group
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -78,8 +67,8 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 }
 
 // skippedSince returns what a pause that has just ended has skipped, nil if there is nothing to run.
-func (c *call) skippedSince(group string, pausedAt time.Time) (*skippedJSON, error) {
-	out := &skippedJSON{From: pausedAt, To: time.Now().UTC()}
+func (c *call) skippedSince(group string, pausedAt time.Time) (*apijson.Skipped, error) {
+	out := &apijson.Skipped{From: pausedAt, To: time.Now().UTC()}
 	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: pausedAt}
 	// A pause also skips the due times that were late when it began, such as those between a backup and its restore.
 	for x, err := range c.sched().Executions(c.ctx, q) {
@@ -111,7 +100,7 @@ func (c *call) skippedSince(group string, pausedAt time.Time) (*skippedJSON, err
 }
 
 // addExcused adds the due times of one group that a pause has skipped, and that a bulk redrive leaves.
-func (c *call) addExcused(out *skippedJSON, q chronos.Query) error {
+func (c *call) addExcused(out *apijson.Skipped, q chronos.Query) error {
 	q.NeverRan = true
 	isWanted := map[string]bool{}
 	for x, err := range c.sched().Executions(bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing.Wanted = true }), q) {

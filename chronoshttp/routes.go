@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var (
@@ -59,25 +60,25 @@ var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRout
 
 var jobRoutes = []route{
 	{
-		method: "GET", path: base + "/jobs", action: ActionRead, name: "listJobs", doc: "List jobs, by ID", status: http.StatusOK, result: jobsJSON{}, run: listJobs,
+		method: "GET", path: base + "/jobs", action: ActionRead, name: "listJobs", doc: "List jobs, by ID", status: http.StatusOK, result: apijson.Jobs{}, run: listJobs,
 		query: slices.Concat(paramsOfJobs, []param{paramFold, paramLimit, paramCursor, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/jobs:summary", action: ActionRead, name: "summarizeJobs", doc: "Count jobs by state, and list those that fail",
-		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramJobBound, paramLimit, paramSync}),
+		status: http.StatusOK, result: apijson.Summary{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramJobBound, paramLimit, paramSync}),
 	},
 	{
-		method: "GET", path: base + "/jobs:scheduled", action: ActionRead, name: "listScheduledJobs", status: http.StatusOK, result: scheduledJobsJSON{}, run: listScheduledJobs,
+		method: "GET", path: base + "/jobs:scheduled", action: ActionRead, name: "listScheduledJobs", status: http.StatusOK, result: apijson.ScheduledJobs{}, run: listScheduledJobs,
 		doc:   "List the jobs that run by a schedule, with their last runs. The effort is bounded: it reads at most 1000 jobs, and leaves out the largest kinds of work and all with more than 50 jobs",
 		query: []param{paramFirst, paramLimit, paramSync},
 	},
 	{
-		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: jobJSON{}, run: getJob,
+		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: apijson.Job{}, run: getJob,
 		query: []param{paramSync},
 	},
 	{
 		method: "PUT", path: base + "/jobs/{id}", action: ActionPut, name: "putJob", doc: "Create a job, or replace its definition; an unchanged one makes no new version",
-		body: putJSON{}, status: http.StatusOK, result: jobJSON{}, run: putJob,
+		body: apijson.Put{}, status: http.StatusOK, result: apijson.Job{}, run: putJob,
 		header: []param{
 			headerMatch, headerRequestID, headerPosition,
 			{name: "If-None-Match", kind: "string", doc: "*: 412 if there is such a job"},
@@ -89,39 +90,39 @@ var jobRoutes = []route{
 		header: []param{headerMatch, headerRequestID, headerPosition}, status: http.StatusNoContent, run: deleteJob,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule and hold its reminders, until somebody resumes it or until a given time", body: noteJSON{}, empty: true,
-		status: http.StatusOK, result: jobJSON{}, run: pauseJob,
+		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule and hold its reminders, until somebody resumes it or until a given time", body: apijson.Note{}, empty: true,
+		status: http.StatusOK, result: apijson.Job{}, run: pauseJob,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:skip", action: ActionPause, name: "skipRun", doc: "Skip a job's next run", body: skipJSON{},
-		status: http.StatusOK, result: jobJSON{}, run: skipRun,
+		method: "POST", path: base + "/jobs/{id}:skip", action: ActionPause, name: "skipRun", doc: "Skip a job's next run", body: apijson.Skip{},
+		status: http.StatusOK, result: apijson.Job{}, run: skipRun,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:resume", action: ActionResume, name: "resumeJob", doc: "Let a job's schedule go on, from now",
-		status: http.StatusOK, result: jobJSON{}, run: resumeJob,
+		status: http.StatusOK, result: apijson.Job{}, run: resumeJob,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger", action: ActionTrigger, name: "triggerJob", doc: "Run a job now, outside its schedule; the status of the answer may be skipped",
-		query: []param{paramWait}, header: []param{headerKey, headerRepeating, headerRequestID}, body: triggerJSON{}, triggers: true, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
+		query: []param{paramWait}, header: []param{headerKey, headerRepeating, headerRequestID}, body: apijson.Trigger{}, triggers: true, empty: true, status: http.StatusAccepted, result: apijson.Execution{}, run: triggerJob,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger-all", action: ActionTrigger, name: "triggerAll", doc: "Store many triggers of a job, in order",
-		query: []param{paramWait}, header: []param{headerRepeating, headerRequestID}, body: triggersJSON{}, triggers: true, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
+		query: []param{paramWait}, header: []param{headerRepeating, headerRequestID}, body: apijson.Triggers{}, triggers: true, status: http.StatusAccepted, result: apijson.Triggered{}, run: triggerAll,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the due times of a range of the past: at most 1000, or 100000 with the overlap policy queue",
-		header: []param{headerKey}, body: backfillJSON{}, status: http.StatusAccepted, result: backfilledJSON{}, run: backfillJob,
+		header: []param{headerKey}, body: apijson.Backfill{}, status: http.StatusAccepted, result: apijson.Backfilled{}, run: backfillJob,
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:backfills", action: ActionRead, name: "listBackfills", doc: "List a job's newest backfills, and how their executions have ended",
-		status: http.StatusOK, result: backfillsJSON{}, run: listBackfills, query: []param{paramSync},
+		status: http.StatusOK, result: apijson.Backfills{}, run: listBackfills, query: []param{paramSync},
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-backfill", action: ActionCancel, name: "cancelBackfill", doc: "Cancel the executions of a backfill that have not started",
-		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill, query: []param{paramNote},
+		body: apijson.CancelBackfill{}, status: http.StatusOK, result: apijson.CanceledBackfill{}, run: cancelBackfill, query: []param{paramNote},
 	},
 	{
-		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next by its schedule, and its first waiting triggers", status: http.StatusOK, result: nextJSON{}, run: nextDue,
+		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next by its schedule, and its first waiting triggers", status: http.StatusOK, result: apijson.Next{}, run: nextDue,
 		query: []param{
 			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 10"},
 			{name: "from", kind: "time", doc: "after this time; by default now"},
@@ -132,11 +133,11 @@ var jobRoutes = []route{
 
 var kindRoutes = []route{
 	{
-		method: "GET", path: base + "/kinds", action: ActionRead, name: "listKinds", status: http.StatusOK, result: kindsJSON{}, run: listKinds, query: []param{paramSync},
+		method: "GET", path: base + "/kinds", action: ActionRead, name: "listKinds", status: http.StatusOK, result: apijson.Kinds{}, run: listKinds, query: []param{paramSync},
 		doc: "List the kinds of work, with their backlogs and counts; the caller must be allowed to read all jobs. 409 below feature level 6",
 	},
 	{
-		method: "GET", path: base + "/activity", action: ActionRead, name: "listActivity", status: http.StatusOK, result: periodsJSON{}, run: listActivity,
+		method: "GET", path: base + "/activity", action: ActionRead, name: "listActivity", status: http.StatusOK, result: apijson.Periods{}, run: listActivity,
 		doc: "Count outcomes, backlog and times for each step of a period; the caller must be allowed to read all jobs. 409 below feature level 6",
 		query: []param{
 			paramKind,
@@ -150,47 +151,47 @@ var kindRoutes = []route{
 var groupRoutes = []route{
 	{
 		method: "GET", path: base + "/groups", action: ActionRead, name: "listGroups", doc: "List the largest or the oldest groups in which executions wait, each with the execution that blocks it",
-		status: http.StatusOK, result: waitingGroupsJSON{}, run: listGroups,
+		status: http.StatusOK, result: apijson.WaitingGroups{}, run: listGroups,
 		query: []param{paramJob, paramKind, {name: "oldest", kind: "boolean", doc: "true: the oldest first; by default the largest"}, paramPreviews, paramLimit, paramSync},
 	},
 	{
-		method: "GET", path: base + "/groups:jobs", action: ActionRead, name: "listGroupJobs", status: http.StatusOK, result: groupJobsJSON{}, run: listGroupJobs,
+		method: "GET", path: base + "/groups:jobs", action: ActionRead, name: "listGroupJobs", status: http.StatusOK, result: apijson.GroupJobs{}, run: listGroupJobs,
 		doc:   "List the jobs in which one group has a schedule, a pause, unfinished executions or failures: what :end-group would end in each. Each page reads all those executions",
 		query: []param{{name: "group", kind: "string", doc: "its name; required"}, paramJob, paramPayloads, paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:paused-groups", action: ActionRead, name: "listPausedGroups", doc: "List a job's paused groups, by name, and the failures that have paused them",
-		status: http.StatusOK, result: pausedGroupsJSON{}, run: listPausedGroups,
+		status: http.StatusOK, result: apijson.PausedGroups{}, run: listPausedGroups,
 		query: []param{{name: "group", kind: "string", doc: "only this one, if it is paused"}, paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:pause-group", action: ActionPause, name: "pauseGroup", doc: "Hold the retries and later triggers of one group, until somebody resumes it",
-		body: pauseGroupJSON{}, status: http.StatusOK, result: jobJSON{}, run: pauseGroup,
+		body: apijson.PauseGroup{}, status: http.StatusOK, result: apijson.Job{}, run: pauseGroup,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:resume-group", action: ActionResume, name: "resumeGroup", doc: "Let a paused group go on; an execution whose failure has paused it stays failed",
-		body: groupJSON{}, status: http.StatusOK, result: jobJSON{}, run: resumeGroup,
+		body: apijson.Group{}, status: http.StatusOK, result: apijson.Job{}, run: resumeGroup,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
-		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup, query: []param{paramNote},
+		body: apijson.Group{}, status: http.StatusOK, result: apijson.Changed{}, run: cancelGroup, query: []param{paramNote},
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:end-group", action: ActionCancel, name: "endGroup", status: http.StatusNoContent, run: endGroup,
 		doc: "End a group, such as a customer who leaves: remove its schedule, cancel its unfinished executions, dismiss its failures and owed work, and end its pause. " +
 			"History and keys stay, and the calls of AfterFailure for earlier failures go on. It also needs the actions redrive and resume. After an error, repeat it",
-		body: groupJSON{}, query: []param{paramNote}, header: []param{headerRequestID},
+		body: apijson.Group{}, query: []param{paramNote}, header: []param{headerRequestID},
 	},
 }
 
 var versionRoutes = []route{
 	{
 		method: "GET", path: base + "/jobs/{id}:versions", action: ActionRead, name: "listVersions", doc: "List the definitions that a job had, newest first, also of a deleted one",
-		status: http.StatusOK, result: versionsJSON{}, run: listVersions, query: []param{paramLimit, paramCursor, paramSync},
+		status: http.StatusOK, result: apijson.Versions{}, run: listVersions, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:diff", action: ActionRead, name: "diffVersions", doc: "Compare two versions of a job, field by field",
-		status: http.StatusOK, result: diffJSON{}, run: diffVersions,
+		status: http.StatusOK, result: apijson.Diff{}, run: diffVersions,
 		query: []param{
 			{name: "from", kind: "integer", doc: "the version before; required"},
 			{name: "to", kind: "integer", doc: "the version after; required"},
@@ -199,99 +200,99 @@ var versionRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:rollback", action: ActionRollback, name: "rollbackJob", doc: "Make a new version with the definition of an earlier one",
-		body: rollbackJSON{}, status: http.StatusOK, result: jobJSON{}, run: rollbackJob,
+		body: apijson.Rollback{}, status: http.StatusOK, result: apijson.Job{}, run: rollbackJob,
 	},
 }
 
 var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
-		status: http.StatusOK, result: executionsJSON{}, run: listExecutions,
+		status: http.StatusOK, result: apijson.Executions{}, run: listExecutions,
 		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramPreviews, paramLimit, paramCursor, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:counts", action: ActionRead, name: "countExecutions", doc: "Count executions by stage; ended_from and ended_to do not apply to the unfinished stages",
-		status: http.StatusOK, result: countsJSON{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+		status: http.StatusOK, result: apijson.Counts{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:unfinished", action: ActionRead, name: "countUnfinished", doc: "Count unfinished executions by phase: what executions:cancel, or the deletion of a job, would cancel",
-		status: http.StatusOK, result: unfinishedJSON{}, run: countUnfinished, query: slices.Concat(paramsOfExecutions, []param{paramNewest, paramSync}),
+		status: http.StatusOK, result: apijson.Unfinished{}, run: countUnfinished, query: slices.Concat(paramsOfExecutions, []param{paramNewest, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:never-ran", action: ActionRead, name: "countNeverRan", doc: "Count what executions:redrive runs with never_ran=true and the same parameters. One record can stand for many due times, and executions:counts counts only the records",
-		status: http.StatusOK, result: neverRanJSON{}, run: countNeverRan, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+		status: http.StatusOK, result: apijson.NeverRan{}, run: countNeverRan, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:errors", action: ActionRead, name: "listErrorGroups", doc: "Group executions by their errors; by default those in the stage failed",
-		status: http.StatusOK, result: errorGroupsJSON{}, run: listErrorGroups, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramLimit, paramSync}),
+		status: http.StatusOK, result: apijson.ErrorGroups{}, run: listErrorGroups, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramLimit, paramSync}),
 	},
 	{
 		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: cancelExecutions, query: paramsOfBulkCalls, header: []param{headerRequestID, headerPosition},
+		status: http.StatusOK, result: apijson.Changed{}, run: cancelExecutions, query: paramsOfBulkCalls, header: []param{headerRequestID, headerPosition},
 	},
 	{
 		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: slices.Concat(paramsOfBulkCalls, []param{paramFailedSteps}),
+		status: http.StatusOK, result: apijson.Changed{}, run: redriveExecutions, query: slices.Concat(paramsOfBulkCalls, []param{paramFailedSteps}),
 	},
 	{
 		method: "POST", path: base + "/executions:retry", action: ActionRedrive, name: "retryExecutions", doc: "End the delay of the executions that wait for a retry and that the parameters select; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: retryExecutions, query: paramsOfBulkCalls,
+		status: http.StatusOK, result: apijson.Changed{}, run: retryExecutions, query: paramsOfBulkCalls,
 	},
 	{
 		method: "POST", path: base + "/executions:dismiss", action: ActionRedrive, name: "dismissExecutions", doc: "Note that the failed, timed out, lost, skipped, missed and dropped executions that the parameters select need no repair; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: dismissExecutions, query: paramsOfBulkCalls,
+		status: http.StatusOK, result: apijson.Changed{}, run: dismissExecutions, query: paramsOfBulkCalls,
 	},
 	{
 		method: "GET", path: base + "/executions/{id}:payload", action: ActionPayload, name: "getPayload", doc: "Read the payload of a trigger, while it is kept; only if the program allows that",
-		status: http.StatusOK, result: payloadJSON{}, run: getPayload, query: []param{paramSync},
+		status: http.StatusOK, result: apijson.Payload{}, run: getPayload, query: []param{paramSync},
 	},
 	{
 		method: "GET", path: base + "/executions/{id}", action: ActionRead, name: "getExecution", doc: "Read an execution, its output and stack included",
-		status: http.StatusOK, result: executionJSON{}, run: awaitExecution, query: []param{paramSync, paramWait},
+		status: http.StatusOK, result: apijson.Execution{}, run: awaitExecution, query: []param{paramSync, paramWait},
 	},
 	{
 		method: "GET", path: base + "/executions/{id}:parents", action: ActionRead, name: "listParents", doc: "List the executions that an execution follows, oldest first",
-		status: http.StatusOK, result: parentsJSON{}, run: listParents, query: []param{paramLimit, paramCursor, paramSync},
+		status: http.StatusOK, result: apijson.Parents{}, run: listParents, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "GET", path: base + "/executions/{id}:followers", action: ActionRead, name: "listFollowers", doc: "List the executions that the end of an execution has caused, by job",
-		status: http.StatusOK, result: followersJSON{}, run: listFollowers, query: []param{paramLimit, paramCursor, paramSync},
+		status: http.StatusOK, result: apijson.Followers{}, run: listFollowers, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:cancel", action: ActionCancel, name: "cancelExecution", doc: "Ask an execution to end",
-		status: http.StatusOK, result: executionJSON{}, run: cancelExecution,
+		status: http.StatusOK, result: apijson.Execution{}, run: cancelExecution,
 		query: []param{{name: "unless_started", kind: "boolean", doc: "409 if it has started: for a trigger that waits for its time"}},
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:move", action: ActionTrigger, name: "moveTrigger", doc: "Run a trigger at another time; 409 if it has started",
-		body: moveJSON{}, status: http.StatusOK, result: executionJSON{}, run: moveTrigger,
+		body: apijson.Move{}, status: http.StatusOK, result: apijson.Execution{}, run: moveTrigger,
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:terminate", action: ActionTerminate, name: "terminateExecution", doc: "End an execution in the ledger, whether or not its handler respects that",
-		status: http.StatusOK, result: executionJSON{}, run: terminateExecution,
+		status: http.StatusOK, result: apijson.Execution{}, run: terminateExecution,
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:redrive", action: ActionRedrive, name: "redriveExecution", doc: "Give an execution that ended without success a new round of attempts, or run the due times of a record that never ran; the answer is then the first of them",
-		body: redriveJSON{}, empty: true, status: http.StatusOK, result: executionJSON{}, run: redriveExecution,
+		body: apijson.Redrive{}, empty: true, status: http.StatusOK, result: apijson.Execution{}, run: redriveExecution,
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:retry", action: ActionRedrive, name: "retryExecution", doc: "End the delay of an execution that waits for a retry; 409 if it does not",
-		status: http.StatusOK, result: executionJSON{}, run: retryExecution,
+		status: http.StatusOK, result: apijson.Execution{}, run: retryExecution,
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:dismiss", action: ActionRedrive, name: "dismissExecution", doc: "Note that an execution needs no repair; 409 unless it has failed or was left out",
-		status: http.StatusOK, result: executionJSON{}, run: dismissExecution,
+		status: http.StatusOK, result: apijson.Execution{}, run: dismissExecution,
 	},
 }
 
 var otherRoutes = []route{
 	{
 		method: "POST", path: base + "/simulate", action: ActionRead, name: "simulate", doc: "What would be due in a window, and the load over time; changes nothing",
-		body: simulateJSON{}, empty: true, status: http.StatusOK, result: simulationJSON{}, run: simulate,
+		body: apijson.Simulate{}, empty: true, status: http.StatusOK, result: apijson.Simulation{}, run: simulate,
 	},
 	{
 		method: "POST", path: base + "/schedules:preview", action: ActionRead, name: "previewSchedule", doc: "Describe a schedule, list its next due times, and warn of likely mistakes; changes nothing",
-		body: scheduleJSON{}, status: http.StatusOK, result: schedulePreviewJSON{}, run: previewSchedule,
+		body: apijson.Schedule{}, status: http.StatusOK, result: apijson.SchedulePreview{}, run: previewSchedule,
 		query: []param{
 			{name: "job", kind: "string", doc: "the ID from which H gets its values; the job need not exist"},
 			{name: "group", kind: "string", doc: "with job: preview what :reschedule stores for this group; 404 if it has no schedule"},
@@ -301,17 +302,17 @@ var otherRoutes = []route{
 	},
 	{
 		method: "GET", path: base + "/changes", action: ActionRead, name: "listChanges", doc: "List who changed, deleted, paused and resumed jobs, newest first",
-		status: http.StatusOK, result: changesJSON{}, run: listChanges, query: []param{paramJob, paramLimit, paramCursor, paramSync},
+		status: http.StatusOK, result: apijson.Changes{}, run: listChanges, query: []param{paramJob, paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "GET", path: base + "/cluster", action: ActionRead, name: "getCluster", doc: "How the scheduler stands, as the node that answers knows it",
-		status: http.StatusOK, result: clusterJSON{}, run: clusterStatus,
+		status: http.StatusOK, result: apijson.Cluster{}, run: clusterStatus,
 	},
 	{
 		method: "GET", path: base + "/session", action: ActionRead, name: "getSession", doc: "Who asks, and what they may do", status: http.StatusOK, result: sessionJSON{}, run: session,
 	},
 	{
-		method: "GET", path: base + "/events", action: ActionRead, name: "streamEvents", status: http.StatusOK, media: "text/event-stream", result: eventJSON{}, run: streamEvents,
+		method: "GET", path: base + "/events", action: ActionRead, name: "streamEvents", status: http.StatusOK, media: "text/event-stream", result: apijson.Event{}, run: streamEvents,
 		doc: "Server-sent events from now on: one for each committed change (the name of the event is its kind), status when the cluster has changed, beat when there was nothing for a while, " +
 			"and reset when events are missing, after which the reader has to read anew what it shows. With Last-Event-ID, the stream continues after that event. " +
 			"No event marks the change from pending to running, or the pause of a group",
@@ -325,7 +326,7 @@ var otherRoutes = []route{
 		query: []param{paramOwnState},
 	},
 	{
-		method: "GET", path: base + "/backups", action: ActionRead, name: "listBackups", status: http.StatusOK, result: storedBackupsJSON{}, run: listBackups,
+		method: "GET", path: base + "/backups", action: ActionRead, name: "listBackups", status: http.StatusOK, result: apijson.StoredBackups{}, run: listBackups,
 		doc: "List the automatic backups in the scheduler's store; the caller must be allowed to read all jobs",
 	},
 	{

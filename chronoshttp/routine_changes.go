@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // The actor does not tell a program's routine calls from those of a person: a program may name itself or its
@@ -21,11 +22,11 @@ const (
 var neverRoutine = []chronos.ChangeKind{chronos.ChangeDeployed, chronos.ChangeRestored, chronos.ChangeRecovered}
 
 // foldedChanges lists the readable changes of a query, with only the newest of each routine.
-func (c *call) foldedChanges(q chronos.NotableChangeQuery) iter.Seq2[notableChangeJSON, error] {
-	return func(yield func(notableChangeJSON, error) bool) {
+func (c *call) foldedChanges(q chronos.NotableChangeQuery) iter.Seq2[apijson.NotableChange, error] {
+	return func(yield func(apijson.NotableChange, error) bool) {
 		all, err := c.readFolded(q)
 		if err != nil {
-			yield(notableChangeJSON{}, err)
+			yield(apijson.NotableChange{}, err)
 		}
 		for _, change := range all {
 			isOnPage := q.After == "" || change.ID < q.After // IDs sort by time
@@ -38,7 +39,7 @@ func (c *call) foldedChanges(q chronos.NotableChangeQuery) iter.Seq2[notableChan
 
 // readFolded folds the whole list of a query, because a routine reaches across its pages. The scheduler limits the
 // length of that list.
-func (c *call) readFolded(q chronos.NotableChangeQuery) ([]*notableChangeJSON, error) {
+func (c *call) readFolded(q chronos.NotableChangeQuery) ([]*apijson.NotableChange, error) {
 	for _, err := range c.sched().NotableChanges(c.ctx, chronos.NotableChangeQuery{After: q.After, Limit: 1}) {
 		if err != nil { // such as a wrong cursor
 			return nil, err
@@ -63,7 +64,7 @@ func (c *call) readFolded(q chronos.NotableChangeQuery) ([]*notableChangeJSON, e
 type routines struct {
 	most   int // so many recurrences are no routine yet
 	open   map[routineKey]*recurrence
-	listed []*notableChangeJSON
+	listed []*apijson.NotableChange
 }
 
 type routineKey struct {
@@ -73,7 +74,7 @@ type routineKey struct {
 
 // A recurrence is changes with one routineKey, and at most routineGap between them.
 type recurrence struct {
-	listed []*notableChangeJSON // only the newest, once it is a routine
+	listed []*apijson.NotableChange // only the newest, once it is a routine
 	count  int
 	oldest time.Time
 }
@@ -83,7 +84,7 @@ func newRoutines(most int) *routines {
 }
 
 // add lists a change, or counts it in the newest change of its routine.
-func (r *routines) add(change *notableChangeJSON, actor string) {
+func (r *routines) add(change *apijson.NotableChange, actor string) {
 	r.listed = append(r.listed, change)
 	if slices.Contains(neverRoutine, change.Kind) {
 		return
@@ -108,7 +109,7 @@ func (r *routines) add(change *notableChangeJSON, actor string) {
 }
 
 // unlist searches from the end, where the change usually is.
-func (r *routines) unlist(change *notableChangeJSON) {
+func (r *routines) unlist(change *apijson.NotableChange) {
 	for i, one := range slices.Backward(r.listed) {
 		if one == change {
 			r.listed = slices.Delete(r.listed, i, i+1)

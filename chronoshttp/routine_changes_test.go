@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestRoutineCallsBuryNoChange(t *testing.T) {
@@ -31,7 +32,7 @@ func TestRoutineCallsBuryNoChange(t *testing.T) {
 		var listed []string
 		cursor := ""
 		for range 3 {
-			page := decode[notableChangesJSON](r.get(base + "/changes:notable?fold=true&limit=2&cursor=" + cursor).want(http.StatusOK))
+			page := decode[apijson.NotableChanges](r.get(base + "/changes:notable?fold=true&limit=2&cursor=" + cursor).want(http.StatusOK))
 			for _, c := range page.Items {
 				listed = append(listed, fmt.Sprintf("%s %s+%d", c.Kind, c.Actor, c.Folded))
 			}
@@ -39,7 +40,7 @@ func TestRoutineCallsBuryNoChange(t *testing.T) {
 		}
 		equal(t, "folded", strings.Join(listed, ", "), "group.paused shop+28, erased shop+29, group.scheduled customer/29+29, group.paused ann+0, deployed +0")
 		equal(t, "the last cursor", cursor, "")
-		equal(t, "unfolded", len(decode[notableChangesJSON](r.get(base+"/changes:notable?limit=100")).Items), 91)
+		equal(t, "unfolded", len(decode[apijson.NotableChanges](r.get(base+"/changes:notable?limit=100")).Items), 91)
 		r.get(base+"/changes:notable?fold=true&cursor=x").problem(http.StatusBadRequest, codeInvalid, "cursor")
 	})
 }
@@ -58,7 +59,7 @@ func TestWhatIsRoutine(t *testing.T) {
 		r := newRoutines(routineOfOneActor)
 		for i := range c.count {
 			at := epoch.Add(-time.Duration(i) * c.every)
-			r.add(&notableChangeJSON{Kind: c.kind, At: at, LastAt: at}, "")
+			r.add(&apijson.NotableChange{Kind: c.kind, At: at, LastAt: at}, "")
 		}
 		equal(t, fmt.Sprint(c), len(r.listed), c.want)
 	}

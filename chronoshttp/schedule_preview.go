@@ -6,26 +6,10 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
-
-// scheduleJSON is the body of a preview.
-type scheduleJSON struct {
-	Schedule string `json:"schedule" doc:"in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md"`
-}
-
-// schedulePreviewJSON is what a schedule means.
-type schedulePreviewJSON struct {
-	Schedule  string      `json:"schedule" doc:"as it would be stored"`
-	InWords   string      `json:"in_words" doc:"when it is due, in plain English"`
-	Next      []time.Time `json:"next" doc:"the next due times; none: it has ended"`
-	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of each execution; next assumes that they take no time"`
-	Warnings  []string    `json:"warnings,omitempty" doc:"what is valid, but probably not meant"`
-	Refused   string      `json:"refused,omitempty" doc:"why only a job that has this schedule already can be put with it"`
-	Dropped   []string    `json:"dropped,omitempty" doc:"with group: the options of its present schedule that this one lacks"`
-	Kept      []string    `json:"kept,omitempty" doc:"with group: the options of its present schedule that were added to the text"`
-}
 
 // previewSchedule explains a schedule. It reads only the schedule of a group, in the job that Authorize has allowed.
 func previewSchedule(c *call) error {
@@ -33,7 +17,7 @@ func previewSchedule(c *call) error {
 	if err != nil {
 		return err
 	}
-	var body scheduleJSON
+	var body apijson.Schedule
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
@@ -51,7 +35,7 @@ func previewSchedule(c *call) error {
 			return err
 		}
 	}
-	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s}), Dropped: dropped}
+	out := apijson.SchedulePreview{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s}), Dropped: dropped}
 	out.Kept = bridge.KeptOptions(body.Schedule, out.Schedule)
 	out.Warnings, out.Refused = bridge.ReviewSchedule(strings.Join(append([]string{body.Schedule}, out.Kept...), "; "))
 	s = s.HashKey(store.SeriesID(cmp.Or(c.param("job"), "preview"), group))

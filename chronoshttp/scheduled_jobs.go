@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
@@ -21,29 +21,6 @@ const (
 )
 
 var paramFirst = param{name: "first", kind: "string", many: true, doc: "up to 100 jobs that come first if they have a schedule, whatever their kinds"}
-
-// scheduledJobsJSON has jobs that run by a schedule.
-type scheduledJobsJSON struct {
-	Items []scheduledJobJSON `json:"items" doc:"those of first, and then by ID; as many as limit allows"`
-	Kinds map[string]int     `json:"kinds" doc:"how many were found of each kind of work, including those beyond limit"`
-}
-
-// scheduledJobJSON says when a job runs, and how it has run.
-type scheduledJobJSON struct {
-	ID          string    `json:"id" doc:"of the job"`
-	Kind        string    `json:"kind,omitempty" doc:"its kind of work"`
-	InWords     string    `json:"schedule_in_words,omitempty" doc:"its own schedule"`
-	Schedules   int       `json:"schedules,omitempty" doc:"how many of its groups have a schedule"`
-	NextDue     time.Time `json:"next_due,omitzero" doc:"of the job, or of one of its groups"`
-	NextIsBound bool      `json:"next_is_bound,omitempty" doc:"only 100 groups were read, so another may be due earlier"`
-	SkipsNext   bool      `json:"skips_next,omitempty" doc:"the run at next_due will be skipped"`
-	Paused      bool      `json:"paused,omitempty" doc:"the job is paused"`
-	PausedUntil time.Time `json:"paused_until,omitzero" doc:"when it resumes by itself"`
-
-	LastStatus chronos.Status  `json:"last_status,omitempty" doc:"of the run that has ended last, even if retention has removed it"`
-	LastEnd    time.Time       `json:"last_end,omitzero" doc:"its end"`
-	Runs       []executionJSON `json:"runs" doc:"its newest seven executions whose time has come, newest first; an older one that is still active takes the place of the seventh"`
-}
 
 // listScheduledJobs answers with the jobs that run by a schedule, their own or those of their groups.
 func listScheduledJobs(c *call) error {
@@ -59,7 +36,7 @@ func listScheduledJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := scheduledJobsJSON{Items: []scheduledJobJSON{}, Kinds: map[string]int{}}
+	out := apijson.ScheduledJobs{Items: []apijson.ScheduledJob{}, Kinds: map[string]int{}}
 	seen := map[string]bool{}
 	for _, id := range slices.Concat(first, others) {
 		if seen[id] || !c.canRead(id) {
@@ -109,7 +86,7 @@ func (c *call) jobsOfSmallKinds() ([]string, error) {
 }
 
 // addIfScheduled counts a job that runs by a schedule, and lists it while there are fewer than limit.
-func (c *call) addIfScheduled(out *scheduledJobsJSON, id string, limit int) error {
+func (c *call) addIfScheduled(out *apijson.ScheduledJobs, id string, limit int) error {
 	j, err := c.sched().Get(c.ctx, id)
 	st := j.State
 	if err != nil || st.Retiring || (j.Schedule.IsZero() && st.Schedules == 0) {
@@ -119,7 +96,7 @@ func (c *call) addIfScheduled(out *scheduledJobsJSON, id string, limit int) erro
 	if len(out.Items) == limit {
 		return nil
 	}
-	row := scheduledJobJSON{
+	row := apijson.ScheduledJob{
 		ID: id, Kind: st.Kind, InWords: j.Schedule.Describe(), Schedules: st.Schedules, NextDue: st.NextDue,
 		Paused: st.Paused, PausedUntil: st.PausedUntil, LastStatus: st.LastStatus, LastEnd: st.LastEnd,
 	}
@@ -135,7 +112,7 @@ func (c *call) addIfScheduled(out *scheduledJobsJSON, id string, limit int) erro
 }
 
 // addNextOfGroups moves the next due time of a row to the earliest of its first groups. No index has it for all.
-func (c *call) addNextOfGroups(row *scheduledJobJSON) error {
+func (c *call) addNextOfGroups(row *apijson.ScheduledJob) error {
 	if row.Schedules == 0 {
 		return nil
 	}
@@ -154,11 +131,11 @@ func (c *call) addNextOfGroups(row *scheduledJobJSON) error {
 }
 
 // lastRuns returns the newest executions of a job, without those that are booked for later.
-func (c *call) lastRuns(job string) ([]executionJSON, error) {
+func (c *call) lastRuns(job string) ([]apijson.Execution, error) {
 	list := func(after chronos.Execution, limit int) iter.Seq2[chronos.Execution, error] {
 		return c.sched().Executions(c.ctx, chronos.Query{Job: job, After: after.ID, Limit: cmp.Or(limit, searchedRuns)})
 	}
-	runs := []executionJSON{}
+	runs := []apijson.Execution{}
 	for x, err := range readOn(shownRuns, list) {
 		if err != nil {
 			return nil, err
@@ -176,7 +153,7 @@ func (c *call) lastRuns(job string) ([]executionJSON, error) {
 
 // withOlderActive lets an older execution that is still active replace the last of a job's runs. The due times that
 // are skipped for a hung run would otherwise hide it.
-func (c *call) withOlderActive(job string, runs []executionJSON) ([]executionJSON, error) {
+func (c *call) withOlderActive(job string, runs []apijson.Execution) ([]apijson.Execution, error) {
 	oldest := &runs[len(runs)-1]
 	id, err := ledger.FirstActive(bridge.Of(c.sched()).Source, job)
 	if err != nil || id == "" || id >= oldest.ID {

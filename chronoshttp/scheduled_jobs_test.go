@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestScheduledJobs(t *testing.T) {
@@ -27,7 +28,7 @@ func TestScheduledJobs(t *testing.T) {
 
 		questions := 0
 		counting := r.as(allowing(func(Access) bool { questions++; return true }))
-		got := decode[scheduledJobsJSON](counting.get(base + "/jobs:scheduled").want(http.StatusOK))
+		got := decode[apijson.ScheduledJobs](counting.get(base + "/jobs:scheduled").want(http.StatusOK))
 		equal(t, "kinds", fmt.Sprint(got.Kinds), "map[ok:2]")
 		equal(t, "only a part of the large kind is read", questions < 2*maxFold, true)
 		digest, report := got.Items[0], got.Items[1]
@@ -35,7 +36,7 @@ func TestScheduledJobs(t *testing.T) {
 		equal(t, "next report", report.NextDue, epoch.Add(10*time.Minute))
 		equal(t, "runs", [3]any{len(report.Runs), report.Runs[0].Due, report.Runs[0].Status}, [3]any{shownRuns, epoch.Add(9 * time.Minute), chronos.StatusSucceeded})
 
-		got = decode[scheduledJobsJSON](r.get(base + "/jobs:scheduled?limit=2&first=report&first=gone&first=queue&first=customer/99").want(http.StatusOK))
+		got = decode[apijson.ScheduledJobs](r.get(base + "/jobs:scheduled?limit=2&first=report&first=gone&first=queue&first=customer/99").want(http.StatusOK))
 		equal(t, "with first", fmt.Sprintln(len(got.Items), got.Items[0].ID, got.Items[1].ID, got.Kinds), "2 report customer/99 map[fails:1 ok:2]\n")
 		r.get(base+"/jobs:scheduled?first=report"+strings.Repeat("&first=report", maxFirst)).problem(http.StatusBadRequest, codeInvalid, "first")
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
@@ -18,26 +19,15 @@ const (
 )
 
 var searchRoutes = []route{{
-	method: "GET", path: base + "/search", action: ActionRead, name: "search", status: http.StatusOK, result: searchJSON{}, run: search,
+	method: "GET", path: base + "/search", action: ActionRead, name: "search", status: http.StatusOK, result: apijson.Search{}, run: search,
 	doc:   "Find the job, execution, group and key with a name, and groups that contain it; the effort is bounded",
 	query: []param{{name: "q", kind: "string", doc: "the name; required"}, {name: "exact", kind: "boolean", doc: "true: leave out groups, which takes less time"}, paramSync},
 }}
 
-// searchJSON says whether a job, an execution, a group or a key has the name that was searched for.
-type searchJSON struct {
-	Job         bool     `json:"job" doc:"a job has this ID"`
-	Execution   bool     `json:"execution,omitempty" doc:"an execution has this ID"`
-	Group       bool     `json:"group" doc:"executions, schedules or pauses have this group"`
-	ScheduledIn []string `json:"scheduled_in,omitempty" doc:"the first 100 jobs in which this group has a schedule"`
-	Key         bool     `json:"key" doc:"executions have this idempotency key"`
-	Groups      []string `json:"groups" doc:"other groups that contain the name, at most 10; first those like customer-4711 for 4711"`
-	GroupsCut   bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all. A search reads at most 200000 groups from the history, and as many with schedules; it still finds exact names"`
-}
-
 // search looks for a job, an execution, a group and a key with a name, among the jobs that the caller may read.
 func search(c *call) error {
 	text := c.param("q")
-	out := searchJSON{Groups: []string{}}
+	out := apijson.Search{Groups: []string{}}
 	if text == "" {
 		return invalid("q", "is required")
 	}
@@ -118,7 +108,7 @@ func (c *call) isPausedAnywhere(group string) (bool, error) {
 }
 
 // addSimilarGroups adds the groups that contain a text.
-func (c *call) addSimilarGroups(out *searchJSON, text string) error {
+func (c *call) addSimilarGroups(out *apijson.Search, text string) error {
 	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
 	for name, err := range groups.Names(c.ctx, bridge.Of(c.sched()).Source) {
 		if err != nil {
@@ -146,7 +136,7 @@ func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 
 // addScheduledGroups adds the groups with schedules that contain a text. It has its own budget, so that a long history
 // does not hide a new customer.
-func (c *call) addScheduledGroups(out *searchJSON, text string) error {
+func (c *call) addScheduledGroups(out *apijson.Search, text string) error {
 	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
 	for g, err := range groups.Scheduled(c.ctx, bridge.Of(c.sched()).Source) {
 		if err != nil {

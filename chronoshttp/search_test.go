@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestSearch(t *testing.T) {
@@ -27,7 +28,7 @@ func TestSearch(t *testing.T) {
 		_, err := r.s.TriggerAll(t.Context(), "mail", requests)
 		equal(t, "error", err, nil)
 		found := func(r *rig, text string) string {
-			got := decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK))
+			got := decode[apijson.Search](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK))
 			return fmt.Sprintf("{%t %t %t %v %t}", got.Job, got.Group, got.Key, got.Groups, got.GroupsCut)
 		}
 		r.h.limits.searched = 400 // enough for the names, but not for each trigger
@@ -37,7 +38,7 @@ func TestSearch(t *testing.T) {
 		} {
 			equal(t, text, found(r, text), want)
 		}
-		many := decode[searchJSON](r.get(base + "/search?q=customer"))
+		many := decode[apijson.Search](r.get(base + "/search?q=customer"))
 		equal(t, "many", [2]any{len(many.Groups), many.GroupsCut}, [2]any{10, true})
 
 		r.h.limits.searched = 1
@@ -49,8 +50,8 @@ func TestSearch(t *testing.T) {
 			equal(t, text+" of another job", found(stranger, text), "{false false false [] true}")
 		}
 		r.get(base+"/search").problem(http.StatusBadRequest, codeInvalid, "q")
-		equal(t, "by description", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste")).Items), 1)
-		equal(t, "after a cursor", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste&cursor=mail")).Items), 0)
+		equal(t, "by description", len(decode[apijson.Jobs](r.get(base+"/jobs?q=k%C3%BCste")).Items), 1)
+		equal(t, "after a cursor", len(decode[apijson.Jobs](r.get(base+"/jobs?q=k%C3%BCste&cursor=mail")).Items), 0)
 	})
 }
 
@@ -59,7 +60,7 @@ func TestSearchForAnExecution(t *testing.T) {
 		job := r.put(chronos.Job{ID: strings.Repeat("long/", 24) + "name"})
 		id := r.enqueue(job.ID, 1, chronos.TriggerRequest{})[0].ID
 		finds := func(r *rig, text string) bool {
-			return decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK)).Execution
+			return decode[apijson.Search](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK)).Execution
 		}
 		equal(t, "its ID", finds(r, id), true)
 		equal(t, "another ID", finds(r, id+"0"), false)
@@ -75,7 +76,7 @@ func TestSearchForGroupsThatHaveNotRun(t *testing.T) {
 		}
 		equal(t, "error", r.s.Unschedule(t.Context(), "digest", "left-4711"), nil)
 		found := func(r *rig, text string) string {
-			got := decode[searchJSON](r.get(base + "/search?q=" + text).want(http.StatusOK))
+			got := decode[apijson.Search](r.get(base + "/search?q=" + text).want(http.StatusOK))
 			return fmt.Sprint(got.Group, got.ScheduledIn, got.Groups, got.GroupsCut)
 		}
 		equal(t, "a part", found(r, "bLUE"), "false [] [x-Blue-7] false")

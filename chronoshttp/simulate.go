@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -27,95 +28,23 @@ const (
 	minHistoryPerJob = 10     // however many jobs there are
 )
 
-// simulateJSON is the body of a simulation.
-type simulateJSON struct {
-	From     time.Time   `json:"from,omitzero" doc:"default: now"`
-	To       time.Time   `json:"to,omitzero" doc:"not included; default: a week after from; at most 366 days"`
-	Bucket   duration    `json:"bucket,omitzero" doc:"how finely the load is told, whole minutes; default 1h"`
-	Jobs     []string    `json:"jobs,omitempty" doc:"IDs of jobs; default: all that are stored, unless drafts are given"`
-	Drafts   []draftJSON `json:"drafts,omitempty" doc:"jobs that are not stored, or not so: what if"`
-	Triggers bool        `json:"triggers,omitempty" doc:"also count the triggers of stored jobs that wait for their time; beyond 100000 of them, complete is false"`
-
-	Sample       int  `json:"sample,omitempty" doc:"if more jobs are stored, simulate at most so many, and estimate the others from them; default and maximum 20000. With jobs or drafts, the default applies"`
-	SkipFrequent bool `json:"skip_frequent,omitempty" doc:"leave out the jobs that are due more than 60 times in the hour from their first due time, and such schedules of groups"`
-}
-
-type draftJSON struct {
-	ID         string         `json:"id" doc:"the name of the job"`
-	Definition definitionJSON `json:"definition" doc:"what it would be"`
-}
-
-// simulationJSON is what would be due.
-type simulationJSON struct {
-	From      time.Time          `json:"from" doc:"the first instant that counts"`
-	To        time.Time          `json:"to" doc:"the first instant that does not count any more"`
-	Bucket    duration           `json:"bucket" doc:"how finely the load is told"`
-	Total     int                `json:"total" doc:"how often something is due"`
-	Triggers  int                `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
-	Complete  bool               `json:"complete" doc:"false: some jobs were counted in part only, or the answer is sampled although the request has not asked for a sample"`
-	CountedTo time.Time          `json:"counted_to,omitzero" doc:"up to here all jobs were counted; from here on total, load and busiest are without those that have a counted_to of their own"`
-	Jobs      []simulatedJobJSON `json:"jobs" doc:"busiest first"`
-	Load      []loadJSON         `json:"load" doc:"the buckets in which something is due, earliest first"`
-	Busiest   []loadJSON         `json:"busiest" doc:"the minutes in which most is due, busiest first"`
-	Clock     []shiftJSON        `json:"clock" doc:"daylight-saving shifts that jobs have due times in, earliest first, at most 1000"`
-	Cut       []string           `json:"cut,omitempty" doc:"what was left out because of a bound, in words"`
-
-	AllJobs  int  `json:"all_jobs,omitempty" doc:"how many jobs the answer is about"`
-	Sampled  bool `json:"sampled,omitempty" doc:"the largest kinds of work, or the schedules of groups if there are more than 5000, were sampled: total, triggers, frequent, load and busiest are estimates, jobs and clock have only the simulated jobs, and what follows a sampled job may be missing"`
-	Frequent int  `json:"frequent,omitempty" doc:"how many jobs skip_frequent has left out"`
-
-	FrequentSchedules int `json:"frequent_schedules,omitempty" doc:"how many schedules of groups skip_frequent has left out"`
-}
-
-type simulatedJobJSON struct {
-	ID        string      `json:"id" doc:"the job"`
-	Count     int         `json:"count" doc:"how often it is due"`
-	Triggers  int         `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
-	Schedules int         `json:"schedules,omitempty" doc:"how many of its groups have a schedule; their due times are in count"`
-	Sampled   bool        `json:"sampled,omitempty" doc:"its numbers are estimates from a sample of those"`
-	First     []time.Time `json:"first" doc:"the first instants"`
-	Paused    bool        `json:"paused,omitempty" doc:"it is paused, so it is not due"`
-	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of its executions, which is not known ahead"`
-	Note      string      `json:"note,omitempty" doc:"what the numbers do not say"`
-	Typical   duration    `json:"typical,omitzero" doc:"the median of how long its newest executions took, at most 100; absent: none of them has run to its end"`
-	Slow      duration    `json:"slow,omitzero" doc:"their 95th percentile"`
-	Overlaps  int         `json:"overlaps,omitempty" doc:"instants at which it would still be unfinished if each execution took typical"`
-	Lost      int         `json:"lost,omitempty" doc:"those of them that would not run because of that, by its overlap policy"`
-	CountedTo time.Time   `json:"counted_to,omitzero" doc:"from here on it was not counted: there was too much to count, and it had had its share"`
-}
-
-// shiftJSON is a change of the clock.
-type shiftJSON struct {
-	Job   string    `json:"job" doc:"which has due times in it"`
-	At    time.Time `json:"at" doc:"when the clock is changed"`
-	Zone  string    `json:"zone" doc:"of the job"`
-	By    duration  `json:"by" doc:"forward if positive: times are missing; otherwise they come twice"`
-	First string    `json:"first" doc:"the first of the job's times that are concerned, as the clock shows it"`
-	Times int       `json:"times" doc:"how many there are; at most 1000 are counted"`
-	What  string    `json:"what" doc:"what the schedule does there"`
-}
-
-type loadJSON struct {
-	At    time.Time `json:"at" doc:"when the bucket begins"`
-	Count int       `json:"count" doc:"how often something is due in it"`
-}
-
 // simulate answers with what jobs will do in a time to come: stored ones, and drafts that the
 // request describes.
 func simulate(c *call) error {
-	var body simulateJSON
+	var body apijson.Simulate
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	if err := body.checkAndFill(); err != nil {
+	if err := checkAndFillSimulation(&body); err != nil {
 		return err
 	}
 	parts, err := c.partsToSimulate(body)
 	if err != nil {
 		return err
 	}
-	out := simulationJSON{
-		From: body.From, To: body.To, Bucket: body.Bucket, Complete: true, Jobs: []simulatedJobJSON{}, Load: []loadJSON{}, Busiest: []loadJSON{}, Clock: []shiftJSON{},
+	out := apijson.Simulation{
+		From: body.From, To: body.To, Bucket: body.Bucket, Complete: true, Jobs: []apijson.SimulatedJob{},
+		Load: []apijson.Load{}, Busiest: []apijson.Load{}, Clock: []apijson.Shift{},
 	}
 	minutes := map[int64]int{}
 	for _, part := range parts {
@@ -123,16 +52,16 @@ func simulate(c *call) error {
 			return err
 		}
 	}
-	expectsSample := body.Sample > 0 && !body.namesJobs()
+	expectsSample := body.Sample > 0 && !namesJobs(&body)
 	if out.Sampled && !expectsSample { // the caller may not know the field sampled
 		out.Complete = false
 	}
 	if !expectsSample && slices.ContainsFunc(parts, simulatedPart.isSample) {
 		out.Cut = append(out.Cut, fmt.Sprintf("all but a sample of the %d jobs, because at most %d are simulated; the totals are estimates", out.AllJobs, c.h.limits.simulated))
 	}
-	out.addLoad(minutes)
-	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
-	slices.SortStableFunc(out.Clock, func(a, b shiftJSON) int { return a.At.Compare(b.At) })
+	addLoad(&out, minutes)
+	slices.SortStableFunc(out.Jobs, func(a, b apijson.SimulatedJob) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(out.Clock, func(a, b apijson.Shift) int { return a.At.Compare(b.At) })
 	out.Clock = out.Clock[:min(len(out.Clock), maxShifts)]
 	return c.send(out)
 }
@@ -150,7 +79,7 @@ func (p simulatedPart) scaled(n int) int { return int(math.Round(float64(n) * p.
 
 // addPart simulates one part, and adds the result to out. It adds the due times to minutes, which counts them by Unix
 // minute. parts is the number of all parts, which share the budget for triggers.
-func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulateJSON, part simulatedPart, parts int) error {
+func (c *call) addPart(out *apijson.Simulation, minutes map[int64]int, body apijson.Simulate, part simulatedPart, parts int) error {
 	out.AllJobs += part.of
 	ctx := c.onlyReadable() // a draft may have the ID of a job that the caller may not read
 	jobs := part.jobs
@@ -197,13 +126,13 @@ func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulate
 }
 
 // withoutFrequentSchedules returns the jobs apart from those that are due more than once a minute.
-func (c *call) withoutFrequentSchedules(body simulateJSON, jobs []chronos.Job) []chronos.Job {
+func (c *call) withoutFrequentSchedules(body apijson.Simulate, jobs []chronos.Job) []chronos.Job {
 	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool { return isFrequent(simulatedDue(c.ctx, j, body.From, body.To, 0)) })
 }
 
 // withoutFrequentGroups returns a context with which a simulation leaves out the schedules of groups that are due more
 // than once a minute, and counts them.
-func withoutFrequentGroups(ctx context.Context, body simulateJSON, count func(groups int)) context.Context {
+func withoutFrequentGroups(ctx context.Context, body apijson.Simulate, count func(groups int)) context.Context {
 	skips := func(next func(time.Time) (time.Time, bool), groups int) bool {
 		frequent := isFrequent(func(yield func(time.Time) bool) {
 			at, ok := next(body.From)
@@ -238,16 +167,16 @@ func isFrequent(due iter.Seq[time.Time]) bool {
 	return false
 }
 
-// checkAndFill sets defaults for the range and the buckets of a simulation, and refuses invalid
+// checkAndFillSimulation sets defaults for the range and the buckets of a simulation, and refuses invalid
 // ones.
-func (b *simulateJSON) checkAndFill() error {
+func checkAndFillSimulation(b *apijson.Simulate) error {
 	if b.From.IsZero() {
 		b.From = time.Now().UTC()
 	}
 	if b.To.IsZero() {
 		b.To = b.From.Add(7 * 24 * time.Hour)
 	}
-	b.Bucket = cmp.Or(b.Bucket, duration(time.Hour))
+	b.Bucket = cmp.Or(b.Bucket, apijson.Duration(time.Hour))
 	switch d := time.Duration(b.Bucket); {
 	case b.Sample < 0:
 		return invalid("sample", "is negative")
@@ -262,14 +191,14 @@ func (b *simulateJSON) checkAndFill() error {
 }
 
 // namesJobs reports whether a request names or describes its jobs. Otherwise it is about all stored jobs.
-func (b *simulateJSON) namesJobs() bool { return len(b.Jobs)+len(b.Drafts) > 0 }
+func namesJobs(b *apijson.Simulate) bool { return len(b.Jobs)+len(b.Drafts) > 0 }
 
 // partsToSimulate returns the jobs that a request names or describes. If it does neither, these are all jobs that the
 // caller may read. Of too many jobs, it returns a sample.
-func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, err error) {
+func (c *call) partsToSimulate(body apijson.Simulate) (parts []simulatedPart, err error) {
 	limit := c.h.limits.simulated
 	var strata []*stratum
-	if body.namesJobs() {
+	if namesJobs(&body) {
 		strata, err = c.sampleNamedJobs(body, limit)
 	} else {
 		strata, err = c.sampleStoredJobs(min(limit, cmp.Or(body.Sample, limit)))
@@ -277,7 +206,7 @@ func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, err er
 	if err != nil {
 		return nil, err
 	}
-	drafts := map[string]*draftJSON{}
+	drafts := map[string]*apijson.Draft{}
 	for i, d := range body.Drafts {
 		drafts[d.ID] = &body.Drafts[i]
 	}
@@ -292,7 +221,7 @@ func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, err er
 }
 
 // readPart reads the jobs of a stratum from the drafts, or else from the scheduler.
-func (c *call) readPart(s *stratum, drafts map[string]*draftJSON) (part simulatedPart, err error) {
+func (c *call) readPart(s *stratum, drafts map[string]*apijson.Draft) (part simulatedPart, err error) {
 	part.weight = 1
 	if s.level > 0 {
 		part.weight = float64(s.jobs) / float64(max(1, len(s.ids)))
@@ -301,7 +230,7 @@ func (c *call) readPart(s *stratum, drafts map[string]*draftJSON) (part simulate
 	for _, id := range s.ids {
 		var j chronos.Job
 		if draft := drafts[id]; draft != nil {
-			j, err = draft.toJob()
+			j, err = draftToJob(*draft)
 		} else {
 			j, err = c.sched().Get(c.ctx, id)
 		}
@@ -319,12 +248,12 @@ func (c *call) readPart(s *stratum, drafts map[string]*draftJSON) (part simulate
 	return part, nil
 }
 
-// toJob converts a draft to a job. It refuses a draft that cannot be simulated.
-func (d draftJSON) toJob() (chronos.Job, error) {
+// draftToJob converts a draft to a job. It refuses a draft that cannot be simulated.
+func draftToJob(d apijson.Draft) (chronos.Job, error) {
 	if d.ID == "" {
 		return chronos.Job{}, invalid("drafts.id", "is required")
 	}
-	j, err := d.Definition.toJob(d.ID)
+	j, err := toJob(d.Definition, d.ID)
 	if err != nil {
 		return j, err
 	}
@@ -356,8 +285,8 @@ func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, er
 }
 
 // showSimulation converts the total, the cuts and the clock changes of a simulation to the form that the API returns.
-func showSimulation(sim chronos.Simulation) simulationJSON {
-	out := simulationJSON{Total: sim.Instants, Complete: true}
+func showSimulation(sim chronos.Simulation) apijson.Simulation {
+	out := apijson.Simulation{Total: sim.Instants, Complete: true}
 	if sim.Until.Before(sim.To) {
 		out.Complete = false
 		out.CountedTo = sim.Until.Add(time.Nanosecond)
@@ -368,33 +297,35 @@ func showSimulation(sim chronos.Simulation) simulationJSON {
 		}
 	}
 	for _, x := range sim.Clock {
-		out.Clock = append(out.Clock, shiftJSON{x.Job, x.At, x.Zone, duration(x.By), x.First, x.Times, x.What})
+		out.Clock = append(out.Clock, apijson.Shift{
+			Job: x.Job, At: x.At, Zone: x.Zone, By: apijson.Duration(x.By), First: x.First, Times: x.Times, What: x.What,
+		})
 	}
 	return out
 }
 
 // addLoad adds the due times of each minute to its bucket, and picks the busiest minutes.
-func (s *simulationJSON) addLoad(minutes map[int64]int) {
+func addLoad(s *apijson.Simulation, minutes map[int64]int) {
 	size := int64(time.Duration(s.Bucket) / time.Minute)
 	for _, at := range slices.Sorted(maps.Keys(minutes)) {
 		due := minutes[at]
 		if due == 0 { // the minute has only late starts
 			continue
 		}
-		s.Busiest = append(s.Busiest, loadJSON{time.Unix(at*60, 0).UTC(), due})
+		s.Busiest = append(s.Busiest, apijson.Load{At: time.Unix(at*60, 0).UTC(), Count: due})
 		bucket := time.Unix((at-at%size)*60, 0).UTC()
 		if n := len(s.Load); n == 0 || !s.Load[n-1].At.Equal(bucket) {
-			s.Load = append(s.Load, loadJSON{At: bucket})
+			s.Load = append(s.Load, apijson.Load{At: bucket})
 		}
 		s.Load[len(s.Load)-1].Count += due
 	}
-	slices.SortStableFunc(s.Busiest, func(a, b loadJSON) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(s.Busiest, func(a, b apijson.Load) int { return cmp.Compare(b.Count, a.Count) })
 	s.Busiest = s.Busiest[:min(maxBusiest, len(s.Busiest))]
 }
 
 // showSimulatedJobs converts the results of a simulation for each job to the form that the API
 // returns, busiest job first.
-func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs []chronos.Job) []simulatedJobJSON {
+func (c *call) showSimulatedJobs(body apijson.Simulate, sim chronos.Simulation, jobs []chronos.Job) []apijson.SimulatedJob {
 	byID := map[string]chronos.Job{}
 	for _, j := range jobs {
 		byID[j.ID] = j
@@ -405,13 +336,13 @@ func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs
 			listed[f.Job] = append(first, f.Due)
 		}
 	}
-	out := []simulatedJobJSON{}
+	out := []apijson.SimulatedJob{}
 	for _, row := range sim.Jobs {
 		j := byID[row.Job]
-		line := simulatedJobJSON{
+		line := apijson.SimulatedJob{
 			ID: row.Job, Count: row.Instants, Paused: j.State.Paused, Estimated: fixedDelay(j), Note: row.Note,
 			First:   firstN(min(maxFirstDue, row.Instants), simulatedDue(c.ctx, j, body.From, body.To.Add(-time.Nanosecond), row.Typical)),
-			Typical: duration(row.Typical), Slow: duration(row.Slow), Overlaps: row.Overlaps, Lost: row.Lost,
+			Typical: apijson.Duration(row.Typical), Slow: apijson.Duration(row.Slow), Overlaps: row.Overlaps, Lost: row.Lost,
 			Schedules: row.Schedules, Sampled: row.Sampled,
 		}
 		if row.Schedules > 0 && row.Instants > 0 { // Fires may end before row.First
@@ -422,6 +353,6 @@ func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs
 		}
 		out = append(out, line)
 	}
-	slices.SortStableFunc(out, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(out, func(a, b apijson.SimulatedJob) int { return cmp.Compare(b.Count, a.Count) })
 	return out
 }

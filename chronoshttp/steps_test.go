@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestStepsAndSleep(t *testing.T) {
@@ -21,17 +22,17 @@ func TestStepsAndSleep(t *testing.T) {
 			return chronos.Sleep(ctx, "cooling off", time.Hour)
 		})
 		r.put(chronos.Job{ID: "drip", Handler: "drip"})
-		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/drip:trigger", nil)).ID
+		path := base + "/executions/" + decode[apijson.Execution](r.call("POST", base+"/jobs/drip:trigger", nil)).ID
 		r.pass(time.Minute)
 		reply := r.get(path)
-		x := decode[executionJSON](reply)
+		x := decode[apijson.Execution](reply)
 		if !x.Sleeping || len(x.Steps) != 2 || x.Steps[0].Name != "charge" || !x.Steps[0].Until.IsZero() || !x.Steps[1].Until.Equal(x.ReadyAt) {
 			t.Errorf("the execution is %+v", x)
 		}
 		if strings.Contains(string(reply.body), "private") {
 			t.Errorf("the answer has the result of a step: %s", reply.body)
 		}
-		equal(t, "executions that await a retry", len(decode[executionsJSON](r.get(base+"/executions?awaits_retry=true")).Items), 0)
+		equal(t, "executions that await a retry", len(decode[apijson.Executions](r.get(base+"/executions?awaits_retry=true")).Items), 0)
 		if p := r.call("POST", path+":retry", nil).problem(http.StatusConflict, codeConflict, ""); !strings.Contains(p.Detail, "sleeps until") {
 			t.Errorf("a retry is refused with %q", p.Detail)
 		}
@@ -58,12 +59,12 @@ func TestRedriveFailedSteps(t *testing.T) {
 			return failure
 		})
 		r.put(chronos.Job{ID: "payout", Handler: "payout"})
-		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/payout:trigger", nil)).ID
+		path := base + "/executions/" + decode[apijson.Execution](r.call("POST", base+"/jobs/payout:trigger", nil)).ID
 		r.pass(time.Second)
 		redrive := func(body string) chronos.Status {
 			r.call("POST", path+":redrive", body).want(http.StatusOK)
 			r.pass(time.Second)
-			return decode[executionJSON](r.get(path)).Status
+			return decode[apijson.Execution](r.get(path)).Status
 		}
 		equal(t, "without the option", redrive(`{}`), chronos.StatusFailed)
 		equal(t, "with the option", redrive(`{"failed_steps": true}`), chronos.StatusSucceeded)

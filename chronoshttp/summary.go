@@ -6,22 +6,10 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var paramJobBound = param{name: "up_to", kind: "integer", doc: "where counting stops if there is a filter; 1 to 10000000, by default nowhere"}
-
-// summaryJSON counts jobs by state. A job can be in several.
-type summaryJSON struct {
-	Total   int       `json:"total" doc:"how many jobs there are"`
-	Failing int       `json:"failing" doc:"that have unrepaired failures, or whose newest executions failed"`
-	Overdue int       `json:"overdue" doc:"that have not succeeded in time"`
-	Active  int       `json:"active" doc:"that have unfinished executions"`
-	Paused  int       `json:"paused" doc:"whose schedule is paused"`
-	Items   []jobJSON `json:"items" doc:"the failing jobs, by ID; as many as limit allows"`
-
-	IsFloor     bool `json:"count_is_floor,omitempty" doc:"counting has stopped at up_to jobs, so the numbers and items may lack some"`
-	FailuresCut bool `json:"failures_cut,omitempty" doc:"as in the list of jobs: failing may be too low"`
-}
 
 // summarizeJobs answers with how many jobs there are, fail, are overdue or paused, and with the
 // failing ones. So the dashboard can show these first, and read the list of all jobs page by page.
@@ -38,7 +26,7 @@ func summarizeJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := summaryJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
+	out := apijson.Summary{Items: []apijson.Job{}, FailuresCut: c.bounds.FailuresCut}
 	hasFilter := slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" })
 	countsAll := !hasFilter && c.canRead(AllJobs)
 	if countsAll { // the scheduler knows these numbers, so only the failing jobs are read
@@ -70,7 +58,7 @@ func summarizeJobs(c *call) error {
 		}
 		failing := isFailing(j, filter.unrepaired[j.ID])
 		if !countsAll {
-			out.count(j.State, failing)
+			countJob(&out, j.State, failing)
 		}
 		if !failing || len(out.Items) == limit {
 			continue
@@ -84,8 +72,8 @@ func summarizeJobs(c *call) error {
 	return c.send(out)
 }
 
-// count adds a job to the numbers of the summary.
-func (s *summaryJSON) count(st chronos.JobState, failing bool) {
+// countJob adds a job to the numbers of the summary.
+func countJob(s *apijson.Summary, st chronos.JobState, failing bool) {
 	s.Total++
 	if failing {
 		s.Failing++
@@ -107,7 +95,7 @@ func isFailing(j chronos.Job, unrepaired chronos.JobFailures) bool {
 }
 
 // showJobWithError is showJob, plus the job's failures and their newest error.
-func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (jobJSON, error) {
+func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (apijson.Job, error) {
 	out := showJob(j)
 	out.State.Failing = isFailing(j, unrepaired)
 	out.State.Unrepaired = unrepaired.Count

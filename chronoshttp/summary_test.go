@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestSummary(t *testing.T) {
@@ -20,22 +21,22 @@ func TestSummary(t *testing.T) {
 		r.pass(2 * time.Minute)
 		r.call("POST", base+"/jobs/c/active:trigger", nil).want(http.StatusAccepted)
 
-		all := decode[summaryJSON](r.get(base + "/jobs:summary").want(http.StatusOK))
+		all := decode[apijson.Summary](r.get(base + "/jobs:summary").want(http.StatusOK))
 		equal(t, "counts", [5]int{all.Total, all.Failing, all.Overdue, all.Active, all.Paused}, [5]int{6, 2, 1, 1, 1})
 		equal(t, "failing jobs", len(all.Items), 2)
 		equal(t, "the first", all.Items[0].ID, "e/bad")
 		equal(t, "its error", all.Items[0].State.LastError, "boom")
 
-		one := decode[summaryJSON](r.get(base + "/jobs:summary?limit=1&label=team=x&failing=true").want(http.StatusOK))
+		one := decode[apijson.Summary](r.get(base + "/jobs:summary?limit=1&label=team=x&failing=true").want(http.StatusOK))
 		equal(t, "filtered", [2]int{one.Total, len(one.Items)}, [2]int{1, 1})
-		few := decode[summaryJSON](r.get(base + "/jobs:summary?limit=1").want(http.StatusOK))
+		few := decode[apijson.Summary](r.get(base + "/jobs:summary?limit=1").want(http.StatusOK))
 		equal(t, "limited", [2]int{few.Failing, len(few.Items)}, [2]int{2, 1})
-		late := decode[jobsJSON](r.get(base + "/jobs?overdue=true").want(http.StatusOK))
+		late := decode[apijson.Jobs](r.get(base + "/jobs?overdue=true").want(http.StatusOK))
 		equal(t, "overdue jobs", len(late.Items), 1)
-		some := decode[summaryJSON](r.get(base + "/jobs:summary?limit=1&q=/"))
+		some := decode[apijson.Summary](r.get(base + "/jobs:summary?limit=1&q=/"))
 		equal(t, "counted one by one", [7]any{some.Total, some.Failing, some.Overdue, some.Active, some.Paused, len(some.Items), some.Items[0].ID}, [7]any{6, 2, 1, 1, 1, 1, "e/bad"})
 		for query, want := range map[string]int{"overdue=false": 5, "failing=true&label=team=y": 0} {
-			equal(t, query, len(decode[jobsJSON](r.get(base+"/jobs?"+query)).Items), want)
+			equal(t, query, len(decode[apijson.Jobs](r.get(base+"/jobs?"+query)).Items), want)
 		}
 		r.get(base+"/jobs:summary?limit=0").problem(http.StatusBadRequest, codeInvalid, "limit")
 		r.get(base+"/jobs:summary?overdue=perhaps").problem(http.StatusBadRequest, codeInvalid, "overdue")
@@ -47,7 +48,7 @@ func TestLastError(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "bad", Handler: "fails"})
 		trigger := func() { r.call("POST", base+"/jobs/bad:trigger", nil).want(http.StatusAccepted); r.pass(time.Second) }
-		lastError := func() string { return decode[jobJSON](r.get(base + "/jobs/bad")).State.LastError }
+		lastError := func() string { return decode[apijson.Job](r.get(base + "/jobs/bad")).State.LastError }
 		equal(t, "before the first", lastError(), "")
 		trigger()
 		equal(t, "after it failed", lastError(), "boom")

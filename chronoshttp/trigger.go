@@ -2,35 +2,18 @@ package chronoshttp
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
-// triggerJSON is the body of a trigger.
-type triggerJSON struct {
-	Payload       *string         `json:"payload,omitempty" doc:"in place of the job's, if it is text; in each form, a payload has at most 1,000,000 bytes after decoding"`
-	PayloadJSON   json.RawMessage `json:"payload_json,omitempty" doc:"in place of the job's, as any JSON value: what a function of chronos.Define decodes"`
-	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"in place of the job's, if it is no text"`
-	Overlap       chronos.Overlap `json:"overlap,omitempty" doc:"in place of the job's policy"`
-	At            time.Time       `json:"at,omitzero" doc:"when to run it; default: now"`
-	Note          string          `json:"note,omitempty" doc:"kept with the execution; at most 1 KiB"`
-	Key           string          `json:"key,omitempty" doc:"the idempotency key; a single trigger may have it in the header Idempotency-Key instead. One that begins with chronos.temp: keeps the execution for 15 minutes after its end, and not for the age limit"`
-	Group         string          `json:"group,omitempty" doc:"what it is about, such as an order or a tenant; a group's triggers run in order, and groups take turns; at most 256 bytes"`
-	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's earlier triggers; a running one finishes its attempt, and one with a checkpoint is completed"`
-	MaxDelay      duration        `json:"max_delay,omitzero" doc:"how long after the first call replacements may postpone it; default: no limit"`
-	Unique        bool            `json:"unique,omitempty" doc:"while the group has an unfinished execution, also a delayed one, answers with that as a duplicate; needs a group, and excludes replace"`
-	MaxAttempts   int             `json:"max_attempts,omitempty" doc:"in place of the job's retry.max_attempts, counting the first; at most 10,000"`
-	Timeout       duration        `json:"timeout,omitzero" doc:"of each attempt, in place of the job's"`
-}
-
-// request converts the body to a request. path precedes the fields in errors.
-func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
+// toTriggerRequest converts the body to a request. path precedes the fields in errors.
+func toTriggerRequest(t apijson.Trigger, path string) (chronos.TriggerRequest, error) {
 	payload, err := payloadFrom(path+"payload", t.Payload, t.PayloadJSON, t.PayloadBase64)
 	return chronos.TriggerRequest{
 		Key: t.Key, Payload: payload, Overlap: t.Overlap, At: t.At, Note: t.Note,
@@ -58,7 +41,7 @@ func (c *call) noteIfRepeated() error {
 
 // triggerJob runs a job now, outside its schedule.
 func triggerJob(c *call) error {
-	var body triggerJSON
+	var body apijson.Trigger
 	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
@@ -67,7 +50,7 @@ func triggerJob(c *call) error {
 	if inHeader != "" && inHeader != body.Key {
 		return invalid("key", "differs from the header Idempotency-Key; send only one of them")
 	}
-	req, err := body.request("")
+	req, err := toTriggerRequest(body, "")
 	if err != nil {
 		return err
 	}
@@ -83,14 +66,9 @@ func triggerJob(c *call) error {
 	return c.send(showExecution(x, true))
 }
 
-// triggersJSON is the body of a request for many triggers.
-type triggersJSON struct {
-	Triggers []triggerJSON `json:"triggers" doc:"they take effect in this order; at most 10,000 for each MiB of Config.MaxBody"`
-}
-
 // triggerAll stores many triggers of a job.
 func triggerAll(c *call) error {
-	var body triggersJSON
+	var body apijson.Triggers
 	if err := cmp.Or(c.readBody(&body), c.noteIfRepeated(), c.recognizeRepeats()); err != nil {
 		return err
 	}
@@ -100,7 +78,7 @@ func triggerAll(c *call) error {
 	}
 	requests := make([]chronos.TriggerRequest, len(body.Triggers))
 	for i, t := range body.Triggers {
-		req, err := t.request(fmt.Sprintf("triggers[%d].", i))
+		req, err := toTriggerRequest(t, fmt.Sprintf("triggers[%d].", i))
 		if err != nil {
 			return err
 		}
@@ -129,13 +107,8 @@ func triggersProblem(err error, stored []chronos.Execution) problem {
 	return p
 }
 
-// moveJSON is the body of a request to move a trigger.
-type moveJSON struct {
-	At time.Time `json:"at" doc:"when to run it; a time that has passed: now"`
-}
-
 func moveTrigger(c *call) error {
-	var body moveJSON
+	var body apijson.Move
 	if err := c.readBody(&body); err != nil {
 		return err
 	}

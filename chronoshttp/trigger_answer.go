@@ -19,11 +19,6 @@ const (
 	briefError = 200
 )
 
-// triggeredJSON is the answer to a request for many triggers.
-type triggeredJSON struct {
-	Executions []executionJSON `json:"executions" doc:"one for each trigger, in the same order. After 8 MiB of attempts and errors, the others have their attempts elided, and 200 bytes of their error"`
-}
-
 // trimForList removes from an execution what the answer to a list of triggers does not show, and counts its history.
 func (c *call) trimForList(x *chronos.Execution) {
 	x.Output = nil
@@ -47,7 +42,7 @@ func historyOf(x *chronos.Execution) int64 {
 	return int64(size)
 }
 
-// sendTriggered answers with a triggeredJSON. It converts one execution at a time, because the converted list and a
+// sendTriggered answers with an apijson.Triggered. It converts one execution at a time, because the converted list and a
 // buffer that grows would take five times the size of the answer.
 func (c *call) sendTriggered(stored []chronos.Execution) error {
 	const usualSize = 400

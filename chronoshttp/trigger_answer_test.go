@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 func TestDuplicatesBringLimitedHistory(t *testing.T) {
@@ -19,7 +20,7 @@ func TestDuplicatesBringLimitedHistory(t *testing.T) {
 		// The first request waits for the failures, and the second finds them.
 		for _, query := range []string{"?wait=1m", "", "?wait=1s"} {
 			answer := r.call("POST", triggerPath+"-all"+query, listOf(`{"key":"k"}`, entries)).want(http.StatusAccepted)
-			list := decode[triggeredJSON](answer).Executions
+			list := decode[apijson.Triggered](answer).Executions
 			if size := len(answer.body); size < historyMax-megabyte || size > historyMax+megabyte {
 				t.Errorf("%q: the answer has %d bytes", query, size)
 			}

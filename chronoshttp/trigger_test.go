@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // A trigger for later can be moved and canceled while it waits, and its job is not deleted by mistake.
@@ -16,7 +17,7 @@ func TestTriggerLater(t *testing.T) {
 		r.put(chronos.Job{ID: "job"})
 		at := func(d time.Duration) string { return fmt.Sprintf(`{"at": %q}`, time.Now().Add(d).Format(time.RFC3339)) }
 		later := func() string {
-			x := decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", at(time.Hour)).want(http.StatusAccepted))
+			x := decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", at(time.Hour)).want(http.StatusAccepted))
 			if x.Final || time.Until(x.At) < 59*time.Minute {
 				t.Errorf("%+v", x)
 			}
@@ -24,13 +25,13 @@ func TestTriggerLater(t *testing.T) {
 		}
 		moved, canceled := later(), later()
 		later()
-		if s := decode[jobJSON](r.get(base + "/jobs/job").want(http.StatusOK)).State; s.Triggers != 3 || s.NextTrigger.IsZero() {
+		if s := decode[apijson.Job](r.get(base + "/jobs/job").want(http.StatusOK)).State; s.Triggers != 3 || s.NextTrigger.IsZero() {
 			t.Errorf("%+v", s)
 		}
 		r.call("POST", canceled+":cancel?unless_started=true", nil).want(http.StatusOK)
 		r.call("POST", moved+":move", at(time.Minute)).want(http.StatusOK)
 		r.pass(2 * time.Minute)
-		equal(t, "moved", decode[executionJSON](r.get(moved).want(http.StatusOK)).Status, chronos.StatusSucceeded)
+		equal(t, "moved", decode[apijson.Execution](r.get(moved).want(http.StatusOK)).Status, chronos.StatusSucceeded)
 		r.call("POST", moved+":move", at(time.Minute)).problem(http.StatusConflict, codeConflict, "")
 		r.call("DELETE", base+"/jobs/job", nil).problem(http.StatusConflict, codeConflict, "")
 		r.call("DELETE", base+"/jobs/job", nil, "If-Match", "*").problem(http.StatusConflict, codeConflict, "")
@@ -41,8 +42,8 @@ func TestTriggerLater(t *testing.T) {
 func TestTriggerGroups(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "job"})
-		first := decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", `{"group": "doc", "at": "2000-01-01T00:01:00Z"}`).want(http.StatusAccepted))
-		all := decode[triggeredJSON](r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [
+		first := decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger", `{"group": "doc", "at": "2000-01-01T00:01:00Z"}`).want(http.StatusAccepted))
+		all := decode[apijson.Triggered](r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [
 			{"key": "k", "group": "doc", "replace": true, "max_delay": "5m", "at": "2000-01-01T01:00:00Z"},
 			{"key": "k"},
 			{"group": "other"}]}`).want(http.StatusAccepted)).Executions
@@ -67,7 +68,7 @@ func TestInterruptedListNamesStoredTriggers(t *testing.T) {
 
 func TestPayloadAsJSON(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
-		j := decode[jobJSON](r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok", "payload_json": ["of the", "job"]}}`).want(http.StatusOK))
+		j := decode[apijson.Job](r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok", "payload_json": ["of the", "job"]}}`).want(http.StatusOK))
 		equal(t, "shown", *j.Definition.Payload, `["of the","job"]`)
 		for body, want := range map[string]string{
 			`{"payload_json": {"id": 12345678901234567890, "to": "<a>", "To": [1.50, null]}, "note": "n"}`: `{"id":12345678901234567890,"to":"<a>","To":[1.50,null]}`,
@@ -77,7 +78,7 @@ func TestPayloadAsJSON(t *testing.T) {
 			`{"payload_json": null, "payload": "text"}`: `text`,
 			`{"payload": "{\"id\": 7}"}`:                `{"id": 7}`,
 		} {
-			equal(t, body, *decode[executionJSON](r.call("POST", base+"/jobs/job:trigger?wait=1s", body).want(http.StatusAccepted)).Output, "got "+want)
+			equal(t, body, *decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger?wait=1s", body).want(http.StatusAccepted)).Output, "got "+want)
 		}
 		for body, field := range map[string]string{
 			`{"payload_json": 1, "payload": ""}`:                       "payload_json",

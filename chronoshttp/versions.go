@@ -6,29 +6,13 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-// versionJSON is one definition that a job had.
-type versionJSON struct {
-	Number       uint64         `json:"number" doc:"of the version"`
-	At           time.Time      `json:"at" doc:"when it was made"`
-	Actor        string         `json:"actor,omitempty" doc:"by whom"`
-	Note         string         `json:"note,omitempty" doc:"and why"`
-	Deleted      bool           `json:"deleted,omitempty" doc:"this version is the job's deletion"`
-	RolledBackTo uint64         `json:"rolled_back_to,omitempty" doc:"the version whose definition was taken up"`
-	Definition   definitionJSON `json:"definition" doc:"what the job was"`
-}
-
-type versionsJSON struct {
-	Items      []versionJSON `json:"items" doc:"newest first"`
-	NextCursor string        `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
-}
-
-func showVersion(v chronos.Version) versionJSON {
-	return versionJSON{Number: v.Number, At: v.At, Actor: v.Actor, Note: v.Note, Deleted: v.Deleted, RolledBackTo: v.RolledBackTo, Definition: showDefinition(v.Job)}
+func showVersion(v chronos.Version) apijson.Version {
+	return apijson.Version{Number: v.Number, At: v.At, Actor: v.Actor, Note: v.Note, Deleted: v.Deleted, RolledBackTo: v.RolledBackTo, Definition: showDefinition(v.Job)}
 }
 
 // listVersions answers with one page of a job's versions, newest first. The library returns them
@@ -44,7 +28,7 @@ func listVersions(c *call) error {
 			return err
 		}
 	}
-	out := versionsJSON{Items: []versionJSON{}}
+	out := apijson.Versions{Items: []apijson.Version{}}
 	var kept []chronos.Version
 	size := 0
 	for v, err := range c.sched().Versions(c.ctx, c.id) {
@@ -68,22 +52,9 @@ func listVersions(c *call) error {
 	return c.send(out)
 }
 
-// diffJSON is what changed from one version to another.
-type diffJSON struct {
-	From    uint64       `json:"from" doc:"the version before"`
-	To      uint64       `json:"to" doc:"the version after"`
-	Changes []changeJSON `json:"changes" doc:"by field; secrets are not compared, because they are never read"`
-}
-
-type changeJSON struct {
-	Field  string `json:"field" doc:"of the definition, such as retry.max_attempts; a key of a map is in brackets"`
-	Before any    `json:"before,omitempty" doc:"absent: it was not set"`
-	After  any    `json:"after,omitempty" doc:"absent: it is not set"`
-}
-
 // diffVersions answers with the fields in which two versions of a job differ.
 func diffVersions(c *call) error {
-	out := diffJSON{Changes: []changeJSON{}}
+	out := apijson.Diff{Changes: []apijson.Change{}}
 	var err error
 	if out.From, err = c.version("from"); err != nil {
 		return err
@@ -96,7 +67,7 @@ func diffVersions(c *call) error {
 		return err
 	}
 	for _, change := range definitionOf(found[out.From]).Diff(definitionOf(found[out.To])) {
-		out.Changes = append(out.Changes, changeJSON(change))
+		out.Changes = append(out.Changes, apijson.Change(change))
 	}
 	return c.send(out)
 }
@@ -124,14 +95,9 @@ func definitionOf(v chronos.Version) chronos.Job {
 	return v.Job
 }
 
-// rollbackJSON is the body of a rollback.
-type rollbackJSON struct {
-	Version uint64 `json:"version" doc:"the version whose definition is to be taken up, its secrets included"`
-}
-
 // rollbackJob gives a job the definition of an earlier version again.
 func rollbackJob(c *call) error {
-	var body rollbackJSON
+	var body apijson.Rollback
 	if err := c.readBody(&body); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -30,7 +31,7 @@ func TestRollbackToVersionThatTheNodeLacks(t *testing.T) {
 		leader.put(chronos.Job{ID: "job", Description: "first"})
 		leader.put(chronos.Job{ID: "job", Description: "second"})
 		r.get(base + "/jobs/job:versions").want(http.StatusNotFound)
-		equal(t, "description", decode[jobJSON](r.call("POST", base+"/jobs/job:rollback", `{"version": 1}`).want(http.StatusOK)).Definition.Description, "first")
+		equal(t, "description", decode[apijson.Job](r.call("POST", base+"/jobs/job:rollback", `{"version": 1}`).want(http.StatusOK)).Definition.Description, "first")
 		r.call("POST", base+"/jobs/job:rollback", `{"version": 9}`).want(http.StatusNotFound)
 	})
 }

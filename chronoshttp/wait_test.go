@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/pipenet"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
@@ -18,23 +19,23 @@ func TestWait(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "quick"})
 		r.put(chronos.Job{ID: "slow", Handler: "waits", Overlap: chronos.OverlapAllowAll})
-		x := decode[executionJSON](r.call("POST", base+"/jobs/quick:trigger?wait=20s", `{"payload": "it"}`).want(http.StatusAccepted))
+		x := decode[apijson.Execution](r.call("POST", base+"/jobs/quick:trigger?wait=20s", `{"payload": "it"}`).want(http.StatusAccepted))
 		if !x.Final || *x.Output != "got it" || !strings.HasPrefix(x.Key, chronos.TemporaryKeyPrefix) {
 			t.Errorf("%+v", x)
 		}
-		equal(t, "key without a wait", decode[executionJSON](r.call("POST", base+"/jobs/quick:trigger", nil)).Key, "")
+		equal(t, "key without a wait", decode[apijson.Execution](r.call("POST", base+"/jobs/quick:trigger", nil)).Key, "")
 
 		began := time.Now()
 		since := func() time.Duration { return time.Since(began).Round(time.Second) }
-		x = decode[executionJSON](r.call("POST", base+"/jobs/slow:trigger?wait=20s", `{"key": "k"}`).want(http.StatusAccepted))
+		x = decode[apijson.Execution](r.call("POST", base+"/jobs/slow:trigger?wait=20s", `{"key": "k"}`).want(http.StatusAccepted))
 		equal(t, "first wait", since(), 20*time.Second)
 		equal(t, "status", x.Status, chronos.StatusRunning)
-		equal(t, "duplicate", decode[executionJSON](r.call("POST", base+"/jobs/slow:trigger?wait=10s", `{"key": "k"}`)).Duplicate, true)
-		equal(t, "final", decode[executionJSON](r.get(base+"/executions/"+x.ID+"?wait=10s").want(http.StatusOK)).Final, false)
-		equal(t, "final", decode[executionJSON](r.get(base+"/executions/"+x.ID+"?wait=1m").want(http.StatusOK)).Final, true)
+		equal(t, "duplicate", decode[apijson.Execution](r.call("POST", base+"/jobs/slow:trigger?wait=10s", `{"key": "k"}`)).Duplicate, true)
+		equal(t, "final", decode[apijson.Execution](r.get(base+"/executions/"+x.ID+"?wait=10s").want(http.StatusOK)).Final, false)
+		equal(t, "final", decode[apijson.Execution](r.get(base+"/executions/"+x.ID+"?wait=1m").want(http.StatusOK)).Final, true)
 		equal(t, "last wait", since(), time.Minute)
 
-		all := decode[triggeredJSON](r.call("POST", base+"/jobs/slow:trigger-all?wait=1m", `{"triggers": [
+		all := decode[apijson.Triggered](r.call("POST", base+"/jobs/slow:trigger-all?wait=1m", `{"triggers": [
 			{"at": "2000-01-02T00:00:00Z"}, {"overlap": "skip", "at": "2000-01-01T00:01:30Z"}, {"key": "k"}]}`).want(http.StatusAccepted)).Executions
 		equal(t, "one limit for all", since(), 2*time.Minute)
 		if all[0].Status != chronos.StatusPending || all[1].Status != chronos.StatusRunning || !all[2].Final || all[0].Key == all[1].Key {
@@ -61,8 +62,8 @@ func TestWaitNeedsRead(t *testing.T) {
 		})
 		web.call("POST", base+"/jobs/job:trigger?wait=1s", nil).problem(http.StatusForbidden, codeForbidden, "")
 		web.call("POST", base+"/jobs/job:trigger-all?wait=1s", `{"triggers": [{}]}`).problem(http.StatusForbidden, codeForbidden, "")
-		equal(t, "stored", len(decode[executionsJSON](r.get(base+"/executions")).Items), 0)
-		x := decode[executionJSON](web.call("POST", base+"/jobs/job:trigger", nil).want(http.StatusAccepted))
+		equal(t, "stored", len(decode[apijson.Executions](r.get(base+"/executions")).Items), 0)
+		x := decode[apijson.Execution](web.call("POST", base+"/jobs/job:trigger", nil).want(http.StatusAccepted))
 		web.get(base+"/executions/"+x.ID+"?wait=1s").problem(http.StatusForbidden, codeForbidden, "")
 	})
 }
@@ -101,6 +102,6 @@ func TestWaitOnANodeThatIsBehind(t *testing.T) {
 		}
 		r := on(t, c.Nodes[behind], anybody)
 		r.get(base + "/executions/" + x.ID).want(http.StatusNotFound)
-		equal(t, "final", decode[executionJSON](r.get(base+"/executions/"+x.ID+"?wait=10s").want(http.StatusOK)).Final, true)
+		equal(t, "final", decode[apijson.Execution](r.get(base+"/executions/"+x.ID+"?wait=10s").want(http.StatusOK)).Final, true)
 	})
 }

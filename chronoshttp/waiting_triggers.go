@@ -7,21 +7,16 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-// waitingTriggerJSON is a trigger that waits for its time.
-type waitingTriggerJSON struct {
-	ID string    `json:"id" doc:"of its execution"`
-	At time.Time `json:"at" doc:"its time; it may have passed if the job is paused"`
-}
-
 // firstTriggers returns the first n waiting triggers of a job.
-func (c *call) firstTriggers(job string, n int) (out []waitingTriggerJSON, err error) {
+func (c *call) firstTriggers(job string, n int) (out []apijson.WaitingTrigger, err error) {
 	for t, err := range c.sched().WaitingTriggers(c.ctx, job) {
 		if err != nil || len(out) == n {
 			return out, err
 		}
-		out = append(out, waitingTriggerJSON(t))
+		out = append(out, apijson.WaitingTrigger(t))
 	}
 	return out, nil
 }
@@ -33,15 +28,15 @@ const triggerBudget = 100_000
 type triggerLoad struct {
 	total   int
 	minutes map[int64]int // by Unix minute
-	jobs    map[string]*simulatedJobJSON
+	jobs    map[string]*apijson.SimulatedJob
 	// countedTo has the jobs whose share of the budget was too small, with the first time that is not counted in full.
 	countedTo map[string]time.Time
 }
 
 // readTriggerLoad counts the waiting triggers of jobs that start in the window of a simulation, if it asks for them.
 // The jobs share a budget. Those with few triggers come first, and leave the rest of their shares to the others.
-func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job, budget int) (triggerLoad, error) {
-	load := triggerLoad{minutes: map[int64]int{}, jobs: map[string]*simulatedJobJSON{}, countedTo: map[string]time.Time{}}
+func (c *call) readTriggerLoad(body apijson.Simulate, jobs []chronos.Job, budget int) (triggerLoad, error) {
+	load := triggerLoad{minutes: map[int64]int{}, jobs: map[string]*apijson.SimulatedJob{}, countedTo: map[string]time.Time{}}
 	var waiting []*chronos.Job
 	for i := range jobs {
 		if st := &jobs[i].State; body.Triggers && st.Triggers > 0 && (!st.Paused || !st.PausedUntil.IsZero()) {
@@ -81,7 +76,7 @@ func (l *triggerLoad) add(job string, at time.Time) {
 	l.minutes[at.Unix()/60]++
 	line := l.jobs[job]
 	if line == nil {
-		line = &simulatedJobJSON{}
+		line = &apijson.SimulatedJob{}
 		l.jobs[job] = line
 	}
 	line.Triggers++
@@ -103,7 +98,7 @@ func (l *triggerLoad) addedToMinutes(scheduled []chronos.SimulatedMinute) (out [
 }
 
 // addTo adds the triggers to the jobs and the total of a simulation.
-func (l *triggerLoad) addTo(out *simulationJSON) {
+func (l *triggerLoad) addTo(out *apijson.Simulation) {
 	out.Total += l.total
 	out.Triggers = l.total
 	for i := range out.Jobs {
@@ -119,7 +114,7 @@ func (l *triggerLoad) addTo(out *simulationJSON) {
 			line.First = slices.SortedFunc(slices.Values(slices.Concat(line.First, waiting.First)), time.Time.Compare)[:min(maxFirstDue, len(line.First)+len(waiting.First))]
 		}
 	}
-	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(out.Jobs, func(a, b apijson.SimulatedJob) int { return cmp.Compare(b.Count, a.Count) })
 }
 
 // earlierEnd returns the earlier of two ends. The first is zero if there is none.

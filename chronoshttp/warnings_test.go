@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -30,7 +31,7 @@ func TestLogTellsNamelessRequestsFromTheProgram(t *testing.T) {
 		n.Must(n.PauseWith(n.Ctx, "job", chronos.PauseOptions{Until: until}))
 	}
 	nameless := func(_ *testrig.Node, r *rig, until time.Time) {
-		r.call("POST", base+"/jobs/job:pause", noteJSON{Until: until}).want(http.StatusOK)
+		r.call("POST", base+"/jobs/job:pause", apijson.Note{Until: until}).want(http.StatusOK)
 	}
 	ann := func(n *testrig.Node, r *rig, until time.Time) { nameless(n, r.as(anybody), until) }
 	for name, c := range map[string]struct {
@@ -60,9 +61,9 @@ func TestLogWarnsOfARequestForAPayloadBeyondMaxRuns(t *testing.T) {
 		body     any
 		warnings int
 	}{
-		"schedule":                      {":schedule", scheduleGroupJSON{Group: "ann", Schedule: hourly, Payload: &second}, 1},
-		"reschedule":                    {":reschedule", rescheduleJSON{Group: "ann", Schedule: hourly, Payload: &second}, 1},
-		"reschedule, keeping a payload": {":reschedule", rescheduleJSON{Group: "ann", Schedule: hourly}, 0},
+		"schedule":                      {":schedule", apijson.ScheduleGroup{Group: "ann", Schedule: hourly, Payload: &second}, 1},
+		"reschedule":                    {":reschedule", apijson.Reschedule{Group: "ann", Schedule: hourly, Payload: &second}, 1},
+		"reschedule, keeping a payload": {":reschedule", apijson.Reschedule{Group: "ann", Schedule: hourly}, 0},
 	} {
 		log := logOf(t, func(n *testrig.Node, r *rig) {
 			n.MustPut(chronos.Job{ID: "digest", MaxRuns: 1})
