@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -46,9 +45,6 @@ that keep recurring, only the newest is listed; --kind and --json list each.`,
 				return err
 			}
 			defer a.close()
-			if err := a.checkChangesAreRecorded(cmd.Context()); err != nil {
-				return err
-			}
 			if len(kinds) == 0 && !c.json && a.foldsChanges(cmd.Context()) {
 				query.Set("fold", "true")
 			}
@@ -71,17 +67,6 @@ that keep recurring, only the newest is listed; --kind and --json list each.`,
 	cmd.Flags().StringArrayVar(&kinds, "kind", nil, "only changes of this `KIND`, such as deployed, jobs.edited or executions.canceled; can be repeated")
 	limitFlag(cmd, &limit, 20)
 	return cmd
-}
-
-// checkChangesAreRecorded fails if the cluster does not record changes yet. Its empty list would suggest that nothing has changed.
-func (a *api) checkChangesAreRecorded(ctx context.Context) error {
-	var page struct {
-		Recorded bool `json:"recorded"`
-	}
-	if err := a.get(ctx, "/changes:notable?limit=1", &page); err != nil || page.Recorded {
-		return err
-	}
-	return errors.New("changes across jobs are recorded from feature level 6 on, which begins when all nodes have run this release for seven days; until then, the dashboard lists the changes of each job")
 }
 
 // foldsChanges reports whether the server can fold routine changes.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 func TestChanges(t *testing.T) {
@@ -26,11 +25,6 @@ func TestChanges(t *testing.T) {
 		b.says(exitFailed, "changes --kind nonsense", "nonsense")
 		b.says(exitUsage, "changes --since=", "--since")
 		b.says(exitUsage, "cancel book:1 --note why", "--all")
-	})
-	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
-		b := &bank{terminal: terminalOf(r.T, r.Scheduler), r: r}
-		b.says(exitFailed, "changes", "feature level 6")
-		b.says(exitDone, "runs --key k", "Retention may have removed")
 	})
 }
 

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -38,42 +35,6 @@ func TestImportShowsUsers(t *testing.T) {
 	if !strings.Contains(out, "USER") || strings.Count(out, "www-data") != 2 || !strings.Contains(out, "as the user of your program's process") {
 		t.Error(out)
 	}
-}
-
-// withParallel adds a field to each job that is put, because no line of a crontab needs a new feature level by itself.
-type withParallel struct{ next http.RoundTripper }
-
-func (p withParallel) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Method != http.MethodPut {
-		return p.next.RoundTrip(r)
-	}
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return nil, err
-	}
-	body = bytes.Replace(body, []byte(`"definition":{`), []byte(`"definition":{"parallel":2,`), 1)
-	r = r.Clone(r.Context())
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	r.ContentLength = int64(len(body))
-	return p.next.RoundTrip(r)
-}
-
-func TestImportKeepsTheLevel(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
-		const line = "crontab import - --zone UTC --yes"
-		level := r.Status().Level
-		w := terminalOf(r.T, r.Scheduler)
-		w.in = "0 1 * * * backup\n"
-		w.says(exitDone, line, "1 job added")
-
-		w.transport = withParallel{w.transport}
-		w.in = "0 2 * * * dump\n"
-		w.says(exitFailed, line, "--raise-level")
-		if got := r.Status().Level; got != level {
-			r.T.Errorf("the level has risen to %d", got)
-		}
-		w.says(exitDone, line+" --raise-level", "1 job added")
-	})
 }
 
 func TestImportLikeCron(t *testing.T) {

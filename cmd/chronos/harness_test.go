@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -180,4 +182,10 @@ func (i *incident) watch(args ...string) func() string {
 		}
 		return out.String()
 	}
+}
+
+// refusal returns the answer with which a server refuses a request.
+func refusal(status int, code, detail string) *http.Response {
+	body := fmt.Sprintf(`{"status": %d, "code": %q, "detail": %q}`, status, code, detail)
+	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}
 }

@@ -114,7 +114,7 @@ func kindQuery(cmd *cobra.Command, query url.Values, name string) error {
 	return nil
 }
 
-// requireKinds returns an error if name is set, but the cluster does not record kinds yet. It asks for the kind alone,
+// requireKinds returns an error if name is set, but the kinds are still being counted. It asks for the kind alone,
 // because with a second filter the server would only answer that no job matches.
 func (a *api) requireKinds(ctx context.Context, name string) error {
 	if name == "" {

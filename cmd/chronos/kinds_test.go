@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // shop is a scheduler with a poisoned booking, which has blocked 400 others for 37 minutes.
@@ -85,25 +85,20 @@ func TestStuckTranscript(t *testing.T) {
 	})
 }
 
-// The command that status and why print is the repair, also below feature level 6.
+// The command that status and why print is the repair.
 func TestPoisonedItem(t *testing.T) {
-	for _, level := range []uint32{raftfsm.Level5, raftfsm.Level6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
-			inShop(t, nil, func(s *shop) {
-				behind := s.r.MustTrigger("bookings", chronos.TriggerRequest{Group: "hotel-17"}).ID
-				s.says(exitDone, "status", "error: room 0 does not exist", "chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity")
-				for _, line := range []string{"status", "why bookings", "why " + behind} {
-					s.withoutFindings().says(exitDone, line, `group "hotel-17" of bookings, 401 runs are waiting, the oldest for 37m`, "attempt 3: room 0 does not exist",
-						"chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity", "!Nothing needs attention")
-					s.says(exitDone, line+" --json", `"code":"blocked"`, `"execution":"`+s.poisoned)
-				}
-				s.says(exitDone, "cancel "+s.poisoned)
-				time.Sleep(time.Minute)
-				s.says(exitDone, "status", "Nothing needs attention", "401 succeeded", "!hotel-17")
-			})
-		})
-	}
+	inShop(t, nil, func(s *shop) {
+		behind := s.r.MustTrigger("bookings", chronos.TriggerRequest{Group: "hotel-17"}).ID
+		s.says(exitDone, "status", "error: room 0 does not exist", "chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity")
+		for _, line := range []string{"status", "why bookings", "why " + behind} {
+			s.withoutFindings().says(exitDone, line, `group "hotel-17" of bookings, 401 runs are waiting, the oldest for 37m`, "attempt 3: room 0 does not exist",
+				"chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity", "!Nothing needs attention")
+			s.says(exitDone, line+" --json", `"code":"blocked"`, `"execution":"`+s.poisoned)
+		}
+		s.says(exitDone, "cancel "+s.poisoned)
+		time.Sleep(time.Minute)
+		s.says(exitDone, "status", "Nothing needs attention", "401 succeeded", "!hotel-17")
+	})
 }
 
 func TestStoppedTenantNeedsNoRepair(t *testing.T) {
@@ -221,11 +216,19 @@ func TestKindsOfAnOlderServer(t *testing.T) {
 	})
 }
 
-func TestKindsBelowLevel6(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level5 })
+func TestKindsThatAreStillBeingCounted(t *testing.T) {
 	inShop(t, nil, func(s *shop) {
+		server := s.transport
+		s.transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+			query := r.URL.Query()
+			asksForKind := query.Has("kind") && !query.Has("unfinished") // with a second filter, no job matches
+			if !asksForKind && !strings.HasSuffix(r.URL.Path, "/kinds") {
+				return server.RoundTrip(r)
+			}
+			return refusal(http.StatusConflict, "conflict", "the jobs are still being counted"), nil
+		})
 		for _, line := range commandsWithKinds {
-			s.says(exitFailed, line, "feature level 6")
+			s.says(exitFailed, line, "still being counted")
 		}
 		s.says(exitDone, "status", "400 waiting", "not counted yet")
 	})

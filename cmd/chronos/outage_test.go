@@ -216,23 +216,6 @@ func TestRedriveAllOfDueTimesThatNeverRan(t *testing.T) {
 	})
 }
 
-// The command does not end the time for going back unless the user says so.
-func TestRedriveAllKeepsTheLevel(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
-		w := terminalOf(r.T, r.Scheduler)
-		r.Must(r.Handle("fail", rig.Fail))
-		r.MustPut(chronos.Job{ID: "report", Handler: "fail"})
-		r.Start()
-		w.says(exitBad, "trigger report --wait")
-		level := r.Status().Level
-		w.says(exitFailed, "redrive report --all", "--raise-level")
-		if r.Status().Level != level {
-			r.T.Errorf("the level has risen to %d", r.Status().Level)
-		}
-		w.says(exitDone, "redrive report --all --raise-level", "1 run is redriven")
-	})
-}
-
 func TestCancel(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 		const job = "a/../b" // is not the job b

@@ -179,32 +179,6 @@ func TestWhyWithParallel(t *testing.T) {
 	})
 }
 
-func TestCommandsKeepTheLevel(t *testing.T) {
-	for _, line := range []string{
-		"pause report --group g", "pause report --until 2h", "pause report --hold-all", "retry report --all", "erase --group g", "erase --job report",
-		"trigger report --group g", "trigger report --at 2h", "redrive once --start-over", "redrive once --failed-steps",
-	} {
-		rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
-			w := terminalOf(r.T, r.Scheduler)
-			// The handler takes time, because a command exits with 3 if its run has failed before the answer.
-			r.Must(r.Handle("fail", rig.IgnoreContext(100*time.Millisecond, rig.ErrBoom)))
-			r.MustPut(chronos.Job{ID: "report", Handler: "fail", Retry: hourly})
-			r.MustPut(chronos.Job{ID: "once", Handler: "fail"})
-			r.Start()
-			w.says(exitBad, "trigger once --wait")
-			w.says(exitDone, "trigger report")
-			time.Sleep(time.Second)
-			level := r.Status().Level
-			w.says(exitDone, "resume report --group g")
-			w.says(exitFailed, line, "--raise-level")
-			if r.Status().Level != level {
-				r.T.Errorf("%s: the level has risen to %d", line, r.Status().Level)
-			}
-			w.says(exitDone, line+" --raise-level")
-		})
-	}
-}
-
 // previousRelease answers as a server that knows no paused groups, retry or kinds.
 type previousRelease struct{ http.RoundTripper }
 

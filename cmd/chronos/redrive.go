@@ -159,12 +159,7 @@ func (c *command) reportFailedStepsRisk(applies bool) error {
 // openFailures returns the failed runs of a job whose work no later run has done, newest first. "chronos redrive
 // JOB" repeats the first. It returns an error if there is none.
 func (a *api) openFailures(ctx context.Context, jobID string) ([]run, error) {
-	var cluster status
-	if err := a.get(ctx, "/cluster", &cluster); err != nil {
-		return nil, err
-	}
-	// If the cluster keeps the payloads of failed triggers, those count even after a later success.
-	failed, err := a.unresolvedFailures(ctx, url.Values{"job": {jobID}}, cluster.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, url.Values{"job": {jobID}})
 	if err != nil || len(failed) > 0 {
 		return failed, err
 	}
@@ -179,15 +174,11 @@ func (a *api) openFailures(ctx context.Context, jobID string) ([]run, error) {
 // failuresMax is how many failed runs of a job are looked at.
 const failuresMax = 100
 
-// keepsPayloads reports whether a failed trigger keeps its payload for a redrive. That needs feature
-// level 4.
-func (s status) keepsPayloads() bool { return s.Level >= 4 }
-
 // unresolvedFailures returns the failed runs of a job or group whose work is still undone, newest first. A
 // later success resolves a failure if both have the same origin, such as the schedule or a trigger.
-// It does not resolve a trigger with a group, or one with its own payload, provided that the scheduler
-// keeps such payloads (keepsPayloads). The schedule of each group is an origin of its own.
-func (a *api) unresolvedFailures(ctx context.Context, scope url.Values, keepsPayloads bool) (unresolved []run, err error) {
+// It does not resolve a trigger with a group, or one with its own payload.
+// The schedule of each group is an origin of its own.
+func (a *api) unresolvedFailures(ctx context.Context, scope url.Values) (unresolved []run, err error) {
 	var failed []run
 	failures := maps.Clone(scope)
 	failures["status"] = unsuccessful
@@ -203,7 +194,7 @@ func (a *api) unresolvedFailures(ctx context.Context, scope url.Values, keepsPay
 		successes := url.Values{"job": {failure.Job}, "status": {"succeeded"}, "origin": {failure.Origin}}
 		if failure.isOfGroupSchedule() {
 			successes.Set("group", failure.Group)
-		} else if (keepsPayloads && failure.HasPayload) || failure.Group != "" {
+		} else if failure.HasPayload || failure.Group != "" {
 			unresolved = append(unresolved, failure)
 			continue
 		}

@@ -9,13 +9,11 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // inOrders has a job that takes orders as payloads. It fails until the address is known, and then
-// records the order. The policy decides which feature level the scheduler has.
-func inOrders(t *testing.T, policy chronos.Overlap, test func(t *testing.T, i *incident, done *[]string)) {
+// records the order.
+func inOrders(t *testing.T, test func(t *testing.T, i *incident, done *[]string)) {
 	t.Helper()
 	inIncident(t, func(t *testing.T, i *incident) {
 		known, done := false, []string{}
@@ -30,7 +28,7 @@ func inOrders(t *testing.T, policy chronos.Overlap, test func(t *testing.T, i *i
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := i.s.Put(t.Context(), chronos.Job{ID: "orders", Handler: "order", TriggerOverlap: policy}); err != nil {
+		if _, err := i.s.Put(t.Context(), chronos.Job{ID: "orders", Handler: "order", TriggerOverlap: chronos.OverlapQueue}); err != nil {
 			t.Fatal(err)
 		}
 		i.mend = func() { known = true }
@@ -40,7 +38,7 @@ func inOrders(t *testing.T, policy chronos.Overlap, test func(t *testing.T, i *i
 
 // A failed order is shown until it was redriven, also after triggers without its payload.
 func TestRedriveKeepsThePayload(t *testing.T) {
-	inOrders(t, chronos.OverlapQueue, func(t *testing.T, i *incident, done *[]string) {
+	inOrders(t, func(t *testing.T, i *incident, done *[]string) {
 		i.in = "order 1"
 		out := i.want(exitBad, "trigger", "orders", "--payload-file", "-", "--wait")
 		if !strings.Contains(out, "customer 17 has no") {
@@ -70,18 +68,6 @@ func TestRedriveKeepsThePayload(t *testing.T) {
 		}
 		if out := i.want(exitFailed, "redrive", "orders"); !strings.Contains(out, "no failed run") {
 			t.Errorf("a second redrive: %s", out)
-		}
-	})
-}
-
-// At a feature level that keeps no payload, a trigger has to name it again.
-func TestPayloadThatIsNotKept(t *testing.T) {
-	atLevel2(t)
-	inOrders(t, "", func(t *testing.T, i *incident, _ *[]string) {
-		i.in = "order 1"
-		i.want(exitBad, "trigger", "orders", "--payload-file", "-", "--wait")
-		if out := i.want(exitDone, "why", "orders"); !strings.Contains(out, "chronos trigger orders --wait --payload-file FILE") {
-			t.Errorf("why: %s", out)
 		}
 	})
 }
@@ -119,11 +105,6 @@ func TestWaitSaysWhatFor(t *testing.T) {
 			t.Errorf("said %d times: %s%s", n, errOut, out)
 		}
 	})
-}
-
-// atLevel2 keeps the schedulers of a test at the feature level of a directory that was just upgraded.
-func atLevel2(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 })
 }
 
 // The list of the runs to wait for must not leave its paging in the request that redrives them.

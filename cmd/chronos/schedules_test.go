@@ -1,13 +1,10 @@
 package main
 
 import (
-	"net/http"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/chronoshttp"
-	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 func TestSchedulesOfGroups(t *testing.T) {
@@ -34,27 +31,5 @@ func TestSchedulesOfGroups(t *testing.T) {
 		b.says(exitDone, "unschedule book"+ann, "is removed")
 		b.says(exitDone, "unschedule book"+ann, "nothing was removed")
 		b.says(exitFailed, "schedules book"+ann, "no schedule")
-	})
-}
-
-func TestScheduleKeepsLevelAndPayload(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{ID: "digest", Handler: "h"})
-		w := terminalOf(r.T, r.Scheduler)
-		w.in = "news"
-		w.says(exitFailed, "schedule digest @daily --group ann", "--raise-level")
-		w.says(exitDone, "schedule digest @daily --group ann --payload-file - --raise-level")
-		w.withoutRoute(":reschedule").says(exitFailed, "schedule digest @hourly --group ann", "--payload-file")
-
-		h, err := chronoshttp.New(chronoshttp.Config{
-			Scheduler: r.Scheduler, AllowPayloads: true,
-			Authorize: func(*http.Request, chronoshttp.Access) (string, error) { return "ann", nil },
-		})
-		r.Must(err)
-		w.transport = inProcess{http.StripPrefix("/chronos", h)}
-		w.withoutRoute(":reschedule").says(exitDone, "schedule digest @hourly --group ann", "01:00:00")
-		if g, err := r.ScheduleOf(r.Ctx, "digest", "ann"); string(g.Payload) != "news" {
-			t.Errorf("payload %q, %v", g.Payload, err)
-		}
 	})
 }

@@ -68,15 +68,14 @@ func TestTailContinues(t *testing.T) {
 	})
 }
 
-// A directory that was just upgraded keeps no events yet.
+// The server cannot continue from an event that it has not kept.
 func TestTailReportsGaps(t *testing.T) {
-	atLevel2(t)
-	inIncident(t, func(t *testing.T, i *incident) {
-		out := i.tailWithOutages()
-		if strings.Count(out, "succeeded") != 2 || strings.Count(out, "missing") != 2 {
-			t.Errorf("not two runs and two gaps:\n%s", out)
-		}
-	})
+	out := &buffer{}
+	c := &command{out: out, errOut: out, json: true}
+	_, _ = c.readEvents(strings.NewReader("id: 7\nevent: reset\ndata: {\"reason\":\"reconnected\"}\n\n"), "1", false)
+	if out.String() != "events are missing here\n" {
+		t.Errorf("it says %q", out)
+	}
 }
 
 // An event that is cut off has not been shown, so the next stream must begin with it.

@@ -24,11 +24,3 @@ func TestTriggerWithOwnAttemptsAndTimeout(t *testing.T) {
 		w.says(exitDone, "runs job --json", `"attempt":2`)
 	})
 }
-
-func TestOwnAttemptsKeepTheLevel(t *testing.T) {
-	atLevel2(t)
-	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
-		b.says(exitFailed, "trigger book --max-attempts 2", "level")
-		b.says(exitDone, "runs book", "no run")
-	})
-}

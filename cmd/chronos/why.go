@@ -31,9 +31,8 @@ type finding struct {
 	Since    time.Time `json:"since,omitzero"`
 	Error    string    `json:"error,omitempty"`
 
-	failure      string    // describes a failed run of a server's finding, in place of Error
-	attempts     []attempt // of the run, shown among its steps
-	lacksPayload bool      // no redrive can repeat its run
+	failure  string    // describes a failed run of a server's finding, in place of Error
+	attempts []attempt // of the run, shown among its steps
 }
 
 // whyCommand explains what a job does.
@@ -143,7 +142,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err != nil {
 		return nil, err
 	}
-	failed, err := a.unresolvedFailures(ctx, scope, cluster.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +170,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	e.aboutHandler(cluster)
 	e.aboutLast(newest)
 	e.aboutLateItems(late)
-	if err := e.aboutFailures(ctx, a, failed, cluster.keepsPayloads()); err != nil {
+	if err := e.aboutFailures(ctx, a, failed); err != nil {
 		return nil, err
 	}
 	if err := e.aboutAfterFailure(ctx, a); err != nil {

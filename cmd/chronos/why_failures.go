@@ -10,7 +10,7 @@ import (
 )
 
 // aboutFailures adds the findings about failed runs. failed are those whose work no later run has done.
-func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, keepsPayloads bool) error {
+func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run) error {
 	isAboutNewest := func(f finding) bool { return f.Execution == failed[0].ID }
 	if len(failed) > 0 && !slices.ContainsFunc(e.findings, isAboutNewest) { // the finding about a paused group may have it
 		var execution run // fetched again, because lists omit logs and output
@@ -18,7 +18,7 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, k
 			return err
 		}
 		repair := runRepair{execution, a.expiryOf(ctx, e.job.ID, e.job.expires())}
-		e.aboutFailure(repair, keepsPayloads)
+		e.aboutFailure(repair)
 	}
 	if n := e.job.State.Unrepaired; n > 1 || (n == 1 && len(failed) == 0) {
 		if err := e.aboutUnrepaired(ctx, a); err != nil {
@@ -31,11 +31,8 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, k
 	return nil
 }
 
-// aboutFailure adds a finding with the error of a failed run, and the command that repeats it. That
-// is normally "chronos redrive", which reuses the run's payload and due time. If the run had its own
-// payload and the scheduler does not keep those, the user must supply it again with "chronos
-// trigger".
-func (e *explanation) aboutFailure(repair runRepair, keepsPayloads bool) {
+// aboutFailure adds a finding with the error of a failed run, and the command that repeats it.
+func (e *explanation) aboutFailure(repair runRepair) {
 	failed := repair.run
 	text := fmt.Sprintf("The %s %s", e.command.subjectOf(failed), failureVerb(failed))
 	if n := e.job.State.Failures; n > 1 {
@@ -48,15 +45,12 @@ func (e *explanation) aboutFailure(repair runRepair, keepsPayloads bool) {
 	switch {
 	case e.programStopped:
 		advice = noAdvice // both commands need a running program
-	case e.job.State.Unrepaired > 1 && keepsPayloads && (failed.HasPayload || failed.Group != ""):
+	case e.job.State.Unrepaired > 1 && (failed.HasPayload || failed.Group != ""):
 		advice = noAdvice // aboutUnrepaired has one for all
-	case failed.HasPayload && !keepsPayloads: // no job has Expires at that feature level
-		advice = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
 	}
 	e.addFinding("failed", advice, "%s%s", sentence(text), expiryNote(failed))
 	added := &e.findings[len(e.findings)-1]
 	added.Execution = failed.ID
-	added.lacksPayload = failed.HasPayload && !keepsPayloads
 	added.Output = failed.lastLines()
 	added.setTimeline(failed)
 }

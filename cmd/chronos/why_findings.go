@@ -189,9 +189,7 @@ func withoutRepeats(found []finding, ofWholeJob bool) []finding {
 		if f.Code == "failed" {
 			v.failure = f.Text
 		}
-		if f.lacksPayload && v.Code == string(findings.Failing) {
-			v.Do = f.Do
-		} else if !ofWholeJob && f.Do != noAdvice {
+		if !ofWholeJob && f.Do != noAdvice {
 			v.Do += "; for this run alone, " + f.Do
 		}
 	}

@@ -16,7 +16,7 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 	if err := a.get(ctx, jobPath(id, ""), &e.job); err != nil {
 		return nil, err
 	}
-	g, err := a.readGroup(ctx, e.job, group, cluster.keepsPayloads())
+	g, err := a.readGroup(ctx, e.job, group)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ type groupState struct {
 	isPausedByPerson           bool
 }
 
-func (a *api) readGroup(ctx context.Context, j job, group string, keepsPayloads bool) (g groupState, err error) {
+func (a *api) readGroup(ctx context.Context, j job, group string) (g groupState, err error) {
 	g.name = group
 	if j.State.Schedules > 0 { // without sync, which needs a leader
 		if err := a.get(ctx, schedulePath(j.ID, group), &g.schedule); err != nil && !isNotFound(err) {
@@ -102,7 +102,7 @@ func (a *api) readGroup(ctx context.Context, j job, group string, keepsPayloads 
 	if g.late, err = a.readLateItems(ctx, scope); err != nil {
 		return g, err
 	}
-	g.failed, err = a.unresolvedFailures(ctx, scope, keepsPayloads)
+	g.failed, err = a.unresolvedFailures(ctx, scope)
 	return g, err
 }
 
