@@ -76,23 +76,13 @@ const backupTries = 3
 // the node's own state.
 func (a *api) requestBackup(ctx context.Context) (*http.Response, error) {
 	noReuse := http.Header{"Connection": {"close"}} // a load balancer ties a connection to one node
-	for try := 1; try <= backupTries; try++ {
+	for range backupTries {
 		resp, err := a.send(ctx, http.MethodGet, "/backup", nil, noReuse)
-		var refused *apiError
-		switch {
-		case errors.As(err, &refused) && refused.Code == "no-leader":
-			continue
-		case err == nil && isOwnState(resp) && try < backupTries: // an older server sends its own state unasked
-			_ = resp.Body.Close()
-		default:
+		if refused, ok := errors.AsType[*apiError](err); !ok || refused.Code != "no-leader" {
 			return resp, err
 		}
 	}
-	resp, err := a.send(ctx, http.MethodGet, "/backup?own_state=true", nil, nil)
-	if isUnknownCall(err) {
-		return nil, errors.New("the node has no leader, and its release of Chronos needs one for a backup; ask another node")
-	}
-	return resp, err
+	return a.send(ctx, http.MethodGet, "/backup?own_state=true", nil, nil)
 }
 
 // isOwnState reports whether a backup has only what the answering node has received.

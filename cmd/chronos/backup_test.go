@@ -12,25 +12,13 @@ import (
 
 func nodeWithLeader(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "current") }
 
-func survivorThatSendsUnasked(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Chronos-Without-Leader", "true")
-	_, _ = io.WriteString(w, "stale")
-}
-
 func survivor(w http.ResponseWriter, r *http.Request) {
 	if r.URL.RawQuery == "own_state=true" {
-		survivorThatSendsUnasked(w, r)
+		w.Header().Set("Chronos-Without-Leader", "true")
+		_, _ = io.WriteString(w, "stale")
 		return
 	}
 	http.Error(w, `{"status": 503, "code": "no-leader", "detail": "no leader"}`, http.StatusServiceUnavailable)
-}
-
-func survivorThatCannotSend(w http.ResponseWriter, r *http.Request) {
-	if r.URL.RawQuery == "" {
-		survivor(w, r)
-		return
-	}
-	http.Error(w, `{"status": 400, "code": "invalid", "detail": "own_state is no parameter of this call"}`, http.StatusBadRequest)
 }
 
 func TestBackupOfANodeWithoutALeader(t *testing.T) {
@@ -41,13 +29,10 @@ func TestBackupOfANodeWithoutALeader(t *testing.T) {
 		code          int
 		says          string
 	}{
-		"a new file":                    {nodes{survivor}, "", "stale", exitDone, "WARNING"},
-		"a good file":                   {nodes{survivor}, "good", "good", exitFailed, "name a file that does not exist"},
-		"another node has a leader":     {nodes{survivor, nodeWithLeader}, "good", "current", exitDone, "!WARNING"},
-		"an older server, a new file":   {nodes{survivorThatSendsUnasked}, "", "stale", exitDone, `"own_state":true`},
-		"an older server, a good file":  {nodes{survivorThatSendsUnasked}, "good", "good", exitFailed, "name a file"},
-		"an older server, another node": {nodes{survivorThatSendsUnasked, nodeWithLeader}, "", "current", exitDone, "!own_state"},
-		"a server that needs a leader":  {nodes{survivorThatCannotSend}, "", "", exitFailed, "no leader"},
+		"a new file":                {nodes{survivor}, "", "stale", exitDone, "WARNING"},
+		"a new file, for a script":  {nodes{survivor}, "", "stale", exitDone, `"own_state":true`},
+		"a good file":               {nodes{survivor}, "good", "good", exitFailed, "name a file that does not exist"},
+		"another node has a leader": {nodes{survivor, nodeWithLeader}, "good", "current", exitDone, "!WARNING"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newTerminal(t)

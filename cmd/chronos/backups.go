@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -112,10 +111,6 @@ func (c *command) backupsOfServer(ctx context.Context) ([]listedBackup, error) {
 		Items []listedBackup `json:"items"`
 	}
 	err = a.get(ctx, "/backups", &answer)
-	var refused *apiError
-	if errors.As(err, &refused) && refused.Status == http.StatusNotFound {
-		return nil, errors.New("the server runs a release of Chronos that cannot list its backups; give their directory, or look into the store")
-	}
 	return answer.Items, err
 }
 

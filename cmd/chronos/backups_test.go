@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,11 +67,6 @@ func TestBackupsListOfServer(t *testing.T) {
 			t.Error(out)
 		}
 		w.want(exitUsage, "backups", "list", "--dir", t.TempDir())
-
-		w.transport = inProcess{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"status": 404, "code": "not-found"}`, http.StatusNotFound)
-		})}
-		wantText(t, w.want(exitFailed, "backups", "list"), "cannot list its backups")
 	})
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		wantText(r.T, atSurvivor(r.T, r.Scheduler).want(exitFailed, "backups", "list"), "has to set Options.Backups")

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// The command refuses an empty filter by itself, because an older server would ignore that filter.
+// The command refuses an empty filter by itself, before it sends a request.
 func TestChangesOfManyRefuseEmptyFilters(t *testing.T) {
 	w := newTerminal(t)
 	w.transport = inProcess{http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("a request for %s", r.URL) })}

@@ -34,7 +34,7 @@ are retrying after a certain error, use --error-part instead of --due.`,
 				return err
 			}
 			if b.all {
-				return explainOlderServer(c.cancelAll(cmd.Context(), &b, args))
+				return c.cancelAll(cmd.Context(), &b, args)
 			}
 			if !isExecution(args[0]) {
 				return usageError(fmt.Sprintf("%q is no execution; to cancel all unfinished runs of a job, add --all", args[0]))

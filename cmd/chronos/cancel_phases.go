@@ -19,12 +19,12 @@ type phases struct {
 	Running  int `json:"running"`
 }
 
-// countPhases counts the unfinished runs of a query. It returns nil if the server is too old for that, or if the
-// caller may change the runs, but not read them.
+// countPhases counts the unfinished runs of a query. It returns nil if the caller may change the runs, but
+// not read them.
 func (a *api) countPhases(ctx context.Context, query url.Values) (n *phases, err error) {
 	err = a.get(ctx, "/executions:unfinished?"+with(query, "sync", "true").Encode(), &n)
 	var refused *apiError
-	if isUnknownCall(err) || (errors.As(err, &refused) && refused.Status == http.StatusForbidden) {
+	if errors.As(err, &refused) && refused.Status == http.StatusForbidden {
 		return nil, nil
 	}
 	return n, err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"net/url"
 	"strings"
@@ -45,7 +44,7 @@ that keep recurring, only the newest is listed; --kind and --json list each.`,
 				return err
 			}
 			defer a.close()
-			if len(kinds) == 0 && !c.json && a.foldsChanges(cmd.Context()) {
+			if len(kinds) == 0 && !c.json {
 				query.Set("fold", "true")
 			}
 			truncated := false
@@ -67,11 +66,6 @@ that keep recurring, only the newest is listed; --kind and --json list each.`,
 	cmd.Flags().StringArrayVar(&kinds, "kind", nil, "only changes of this `KIND`, such as deployed, jobs.edited or executions.canceled; can be repeated")
 	limitFlag(cmd, &limit, 20)
 	return cmd
-}
-
-// foldsChanges reports whether the server can fold routine changes.
-func (a *api) foldsChanges(ctx context.Context) bool {
-	return !isUnknownCall(a.get(ctx, "/changes:notable?limit=1&fold=false", nil))
 }
 
 // change is an item of changes:notable.

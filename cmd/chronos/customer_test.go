@@ -1,10 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"io"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,27 +27,19 @@ func TestScheduleKeepsTheZone(t *testing.T) {
 		b.says(exitDone, edit, "23:00:00", "schedule: At 00:00", "was: "+old, "drops jitter=1s", "kept: until=2001-01-01")
 		wantStored("of ann")
 		b.says(exitDone, "changes", `schedule: was "`+old)
-		older := b.withoutRoute(":reschedule")
-		previous := *b.terminal
-		previous.transport = withoutDrop{b.transport}
-		previous.says(exitDone, edit, "kept: until")
-		wantStored("of ann")
-		older.says(exitFailed, edit, "--payload-file")
-		for _, w := range []*terminal{b.terminal, older, &previous} {
-			for _, payload := range []string{"new\xff", ""} {
-				b.subscribe("ann", old)
-				w.in = payload
-				w.says(exitDone, edit+" --payload-file -", "was: "+old, "drops jitter", "kept: until")
-				wantStored(payload)
-			}
-			w.says(exitDone, edit+" --payload-file - --drop until", "!kept", "!Warning")
-			w.says(exitDone, "schedules book --json --group ann", "!until")
-			w.says(exitUsage, edit+" --drop end", "from, until")
-			w.says(exitDone, "schedule book @daily --group anm", "had no schedule", "UTC")
-			w.says(exitDone, "unschedule book --group anm", "was: @daily")
-			w.says(exitFailed, "schedule boko @daily --group ann", "does not exist")
-			w.says(exitFailed, "schedule book soon --group ann")
+		for _, payload := range []string{"new\xff", ""} {
+			b.subscribe("ann", old)
+			b.in = payload
+			b.says(exitDone, edit+" --payload-file -", "was: "+old, "drops jitter", "kept: until")
+			wantStored(payload)
 		}
+		b.says(exitDone, edit+" --payload-file - --drop until", "!kept", "!Warning")
+		b.says(exitDone, "schedules book --json --group ann", "!until")
+		b.says(exitUsage, edit+" --drop end", "from, until")
+		b.says(exitDone, "schedule book @daily --group anm", "had no schedule", "UTC")
+		b.says(exitDone, "unschedule book --group anm", "was: @daily")
+		b.says(exitFailed, "schedule boko @daily --group ann", "does not exist")
+		b.says(exitFailed, "schedule book soon --group ann")
 	})
 }
 
@@ -86,24 +74,6 @@ func TestWhyOfAGroup(t *testing.T) {
 		b.says(exitUsage, "why book --group=", "is empty")
 		b.says(exitUsage, "why book:1 --group ann", "--group")
 	})
-}
-
-// withoutDrop plays a server whose :reschedule lacks the field drop. It takes the text as it is.
-type withoutDrop struct{ http.RoundTripper }
-
-func (w withoutDrop) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !strings.HasSuffix(r.URL.Path, ":reschedule") {
-		return w.RoundTripper.RoundTrip(r)
-	}
-	body, _ := io.ReadAll(r.Body)
-	body = bytes.Replace(body, []byte(`"drop"`), []byte(`"unknown"`), 1)
-	if !bytes.Contains(body, []byte("until=")) {
-		body = append([]byte(`{"drop":["until"],`), body[1:]...)
-	}
-	r = r.Clone(r.Context())
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	r.ContentLength = int64(len(body))
-	return w.RoundTripper.RoundTrip(r)
 }
 
 func TestEndGroup(t *testing.T) {

@@ -33,12 +33,12 @@ that it has caused stays. "chronos changes" says who has dismissed it.`,
 				return err
 			}
 			if f.all {
-				return explainOlderServer(c.dismissAll(cmd.Context(), &f, args))
+				return c.dismissAll(cmd.Context(), &f, args)
 			}
 			if !isExecution(args[0]) {
 				return usageError(fmt.Sprintf("%q is no execution; to dismiss all failures of a job, add --all", args[0]))
 			}
-			return explainOlderServer(c.dismissOne(cmd.Context(), &f, args[0]))
+			return c.dismissOne(cmd.Context(), &f, args[0])
 		},
 	}
 	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "only runs with this `STATUS`, such as failed or missed; can be repeated")

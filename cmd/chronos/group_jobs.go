@@ -66,7 +66,7 @@ func (a *api) readGroupJobs(ctx context.Context, job, group string, sync bool) (
 	var gaps listGaps
 	for item, err := range a.listWithGaps(ctx, "/groups:jobs", query, 0, nil, &gaps) {
 		if err != nil {
-			return out, explainOlderServer(err)
+			return out, err
 		}
 		g := groupInJob{whole: item}
 		if err := json.Unmarshal(item, &g); err != nil {

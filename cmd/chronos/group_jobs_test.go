@@ -106,7 +106,7 @@ func TestWhyOfAGroupInAllJobs(t *testing.T) {
 			"!idle", "!bob", "!Warning", "!example.com", "!never ran")
 		s.says(exitDone, "why --all-jobs --group ann", "Check the name", `similar names: "c/ann"`, "!history")
 		s.says(exitDone, "why --all-jobs --group c/amn --json", `"jobs":[]`, `"unknown_group":true`, "!similar")
-		s.withoutRoute("/groups:jobs").says(exitFailed, "why --all-jobs --group c/ann", "server is older")
+		s.notFinding("/groups:jobs").says(exitFailed, "why --all-jobs --group c/ann", "nothing at this path")
 	})
 }
 
@@ -138,7 +138,7 @@ func TestDryRunOfEndGroup(t *testing.T) {
 
 func TestEndGroupInAllJobs(t *testing.T) {
 	withCustomers(t, func(s customers) {
-		s.withoutRoute("/groups:jobs").says(exitFailed, endAnn, "server is older")
+		s.notFinding("/groups:jobs").says(exitFailed, endAnn, "nothing at this path")
 		s.says(exitDone, "end-group --all-jobs --group ann", "nothing to end", "Check the name", "!is ended")
 		s.wantJobs("c/ann", "bill mail report")
 		smallPages := s.through(func(r *http.Request) error {

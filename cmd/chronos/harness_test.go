@@ -184,8 +184,36 @@ func (i *incident) watch(args ...string) func() string {
 	}
 }
 
+func success(body string) *http.Response {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}
+}
+
 // refusal returns the answer with which a server refuses a request.
 func refusal(status int, code, detail string) *http.Response {
 	body := fmt.Sprintf(`{"status": %d, "code": %q, "detail": %q}`, status, code, detail)
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}
+}
+
+// withoutFindings returns a terminal whose server has no finding, as before a trouble reaches its threshold.
+func (w *terminal) withoutFindings() *terminal {
+	return w.answering("/findings", func() *http.Response { return success(`{"items": []}`) })
+}
+
+// notFinding returns a terminal whose server answers 404 at the paths with a suffix.
+func (w *terminal) notFinding(suffix string) *terminal {
+	return w.answering(suffix, func() *http.Response {
+		return refusal(http.StatusNotFound, "not-found", "there is nothing at this path")
+	})
+}
+
+// answering returns a terminal that gets another answer at the paths with a suffix.
+func (w *terminal) answering(suffix string, answer func() *http.Response) *terminal {
+	other := *w
+	other.transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		if strings.HasSuffix(r.URL.Path, suffix) {
+			return answer(), nil
+		}
+		return w.transport.RoundTrip(r)
+	})
+	return &other
 }

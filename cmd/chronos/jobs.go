@@ -68,7 +68,7 @@ status" also count older ones.`,
 			more := false
 			items := a.list(cmd.Context(), "/jobs", query, limit, &more)
 			if c.json {
-				return explainOlderServer(c.printItems(items, &more))
+				return c.printItems(items, &more)
 			}
 			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
 			var cluster status
@@ -79,13 +79,13 @@ status" also count older ones.`,
 			}
 			var found []finding
 			if c.color {
-				found, _ = a.findings(cmd.Context()) // they only choose the colors, and an older server has none
+				found, _ = a.findings(cmd.Context()) // they only choose the colors
 			}
 			err = eachItem(items, func(j job) error {
 				t.add(jobRow(j, cluster, found)...)
 				return nil
 			})
-			return c.printTable(t, explainOlderServer(err), emptyListText("no job", cmd, args), more)
+			return c.printTable(t, err, emptyListText("no job", cmd, args), more)
 		},
 	}
 	flags := cmd.Flags()

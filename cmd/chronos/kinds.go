@@ -23,7 +23,7 @@ type kind struct {
 	Retrying    int       `json:"retrying"`
 	Sleeping    int       `json:"sleeping"`
 	Booked      int       `json:"booked"`
-	LastMinutes *activity `json:"last_minutes"` // an older server has none
+	LastMinutes activity  `json:"last_minutes"`
 	LastHour    activity  `json:"last_hour"`
 	LastDay     activity  `json:"last_day"`
 	LastWeek    activity  `json:"last_week"`
@@ -64,12 +64,9 @@ func (a activity) attempts() int { return a.ran() + a.Retried }
 // enoughAttempts are the fewest attempts whose median is meaningful.
 const enoughAttempts = 5
 
-// present returns the shortest period that the server sums up.
-func (k kind) present() activity { return *cmp.Or(k.LastMinutes, &k.LastHour) }
-
 // lately returns the shortest period with enoughAttempts, or else the last day.
 func (k kind) lately() activity {
-	for _, a := range []activity{k.present(), k.LastHour} {
+	for _, a := range []activity{k.LastMinutes, k.LastHour} {
 		if a.Run.Count >= enoughAttempts {
 			return a
 		}
@@ -120,7 +117,7 @@ func (a *api) requireKinds(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	return explainOlderServer(a.get(ctx, "/jobs?"+url.Values{"kind": {name}, "limit": {"1"}}.Encode(), nil))
+	return a.get(ctx, "/jobs?"+url.Values{"kind": {name}, "limit": {"1"}}.Encode(), nil)
 }
 
 // kindsCommand lists the kinds of work.
@@ -151,15 +148,13 @@ other commands. Those with a finding come first.
 			defer a.close()
 			kinds, whole, err := a.kinds(cmd.Context())
 			if err != nil {
-				return explainOlderServer(err)
+				return err
 			}
 			if c.json {
 				return c.printJSON(map[string]json.RawMessage{"items": whole})
 			}
 			found, err := a.findings(cmd.Context())
-			if isUnknownCall(err) {
-				found = findingsOfOlderKinds(kinds)
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 			rankKinds(kinds, found)
@@ -176,7 +171,7 @@ func (c *command) kindsTable(kinds []kind) *table {
 		if k.Backlog > 0 {
 			oldest = cell{text: shortDuration(time.Since(k.Since))}
 		}
-		if now := k.present(); now.attempts() > 0 {
+		if now := k.LastMinutes; now.attempts() > 0 {
 			rate = cell{text: rateText(now)}
 			failed = cell{text: percent(now.failed()+now.Retried, now.attempts())}
 		}

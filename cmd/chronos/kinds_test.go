@@ -90,7 +90,8 @@ func TestPoisonedItem(t *testing.T) {
 	inShop(t, nil, func(s *shop) {
 		behind := s.r.MustTrigger("bookings", chronos.TriggerRequest{Group: "hotel-17"}).ID
 		s.says(exitDone, "status", "error: room 0 does not exist", "chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity")
-		for _, line := range []string{"status", "why bookings", "why " + behind} {
+		s.says(exitDone, "status --json", `"code":"blocked"`, `"execution":"`+s.poisoned)
+		for _, line := range []string{"why bookings", "why " + behind} {
 			s.withoutFindings().says(exitDone, line, `group "hotel-17" of bookings, 401 runs are waiting, the oldest for 37m`, "attempt 3: room 0 does not exist",
 				"chronos retry "+s.poisoned, "chronos cancel "+s.poisoned, "!for capacity", "!Nothing needs attention")
 			s.says(exitDone, line+" --json", `"code":"blocked"`, `"execution":"`+s.poisoned)
@@ -128,7 +129,6 @@ func TestFailureThatPausesItsGroup(t *testing.T) {
 	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
 		id := b.book(chronos.TriggerRequest{Group: "ann"}, "one", "two", "three")
 		b.says(exitDone, "status", "2 items waiting", "error: the bank is down", "chronos redrive "+id)
-		b.withoutFindings().says(exitDone, "status", "2 runs are waiting", "behind one that has failed: the bank is down", "chronos redrive "+id)
 		b.says(exitDone, "why book", "2 items waiting", "chronos redrive "+id, "!Until then", "!behind one")
 		b.withoutFindings().says(exitDone, "why book", "Until then, 2 runs are waiting", "!behind one")
 	})
@@ -146,7 +146,6 @@ func TestGroupBehindAHandlerThatHangs(t *testing.T) {
 		w.says(exitDone, "status", "a run on node local", "Nothing needs attention")
 		time.Sleep(2 * time.Minute)
 		w.says(exitDone, "status", "group-behind", "chronos why "+first)
-		w.withoutFindings().says(exitDone, "status", "In job job, 1 run is waiting, the oldest for 6m", "chronos why "+first)
 	})
 }
 
@@ -203,17 +202,6 @@ func TestSelectByKind(t *testing.T) {
 var commandsWithKinds = []string{
 	"kinds", "jobs --kind book", "jobs --unfinished --kind book", "runs --kind book", "runs --kind book --json",
 	"cancel --all --kind book", "retry --all --kind book", "redrive --all --kind book",
-}
-
-func TestKindsOfAnOlderServer(t *testing.T) {
-	inShop(t, nil, func(s *shop) {
-		s.transport = previousRelease{s.transport}
-		for _, line := range commandsWithKinds {
-			s.says(exitFailed, line, "the server is older than this command")
-		}
-		s.says(exitDone, "status", "400 waiting", "too old to count by handler")
-		s.says(exitDone, "why bookings", "waits for its turn in that group")
-	})
 }
 
 func TestKindsThatAreStillBeingCounted(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -66,21 +65,6 @@ func TestNeverRanRangeByItsID(t *testing.T) {
 
 func (b *bank) newestID() string {
 	return regexp.MustCompile(`book:\S+`).FindString(b.want(exitDone, "runs", "book", "-v"))
-}
-
-func TestNeverRanNeedsANewerServer(t *testing.T) {
-	inBank(t, eachMinute, func(_ *testing.T, b *bank) {
-		server := b.transport
-		b.transport = roundTripper(func(r *http.Request) (*http.Response, error) {
-			r.URL.RawQuery = strings.NewReplacer("never_ran=", "a=", "owed=", "b=", "wanted=", "c=").Replace(r.URL.RawQuery)
-			return server.RoundTrip(r)
-		})
-		for _, line := range []string{"runs book", "redrive book --all", "dismiss book --all"} {
-			b.says(exitDone, line)
-			b.says(exitFailed, line+" --never-ran", "server is older")
-			b.says(exitFailed, line+" --owed", "server is older")
-		}
-	})
 }
 
 func TestFailureOfACustomerWhoHasLeft(t *testing.T) {

@@ -58,14 +58,12 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 			items := a.list(cmd.Context(), jobPath(args[0], ":paused-groups"), query, limit, &more)
 			switch {
 			case c.json:
-				err = c.printItems(items, &more)
+				return c.printItems(items, &more)
 			case group != "":
-				err = c.printPauseOfGroup(cmd.Context(), a, args[0], group, items)
-			default:
-				t, readErr := c.pausedGroupsTable(items)
-				err = c.printTable(t, readErr, args[0]+" has no paused group", more)
+				return c.printPauseOfGroup(cmd.Context(), a, args[0], group, items)
 			}
-			return explainOlderServer(err)
+			t, err := c.pausedGroupsTable(items)
+			return c.printTable(t, err, args[0]+" has no paused group", more)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only this `GROUP`")
@@ -117,7 +115,7 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 	for _, id := range ids {
 		var whole json.RawMessage
 		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &whole); err != nil {
-			return explainOlderServer(err)
+			return err
 		}
 		var j job
 		if err := json.Unmarshal(whole, &j); err != nil {

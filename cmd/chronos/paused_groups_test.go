@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -77,7 +75,6 @@ func TestGroupThatAFailureHasPaused(t *testing.T) {
 	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(t *testing.T, b *bank) {
 		id := b.book(chronos.TriggerRequest{Group: "ann"}, "deposit", "withdraw")
 		b.says(exitDone, "status", `paused group "ann"`, "chronos resume book --group ann")
-		b.withoutFindings().says(exitDone, "status", "book has 1 paused group", "chronos why book")
 		b.says(exitDone, "jobs --paused-groups", "1 group paused")
 		b.says(exitDone, "paused-groups book", "ann", "failed: the bank is down")
 		b.says(exitDone, "why book", `A failure paused group "ann"`, "the bank is down", "chronos redrive "+id, "chronos resume book --group ann", "!chronos redrive book --wait")
@@ -176,37 +173,5 @@ func TestWhyWithParallel(t *testing.T) {
 		w.says(exitDone, "why mail", "at most 2 at once on each node", "raise Job.Parallel", "!the one before it")
 		w.says(exitDone, "pause mail")
 		w.says(exitDone, "why mail", "waits for the end of the pause", "!its turn")
-	})
-}
-
-// previousRelease answers as a server that knows no paused groups, retry or kinds.
-type previousRelease struct{ http.RoundTripper }
-
-func (p previousRelease) RoundTrip(r *http.Request) (*http.Response, error) {
-	for _, name := range []string{"replaced", "dismissed", "awaits_retry", "paused_groups", "kind"} {
-		if r.URL.Query().Has(name) {
-			body := fmt.Sprintf(`{"status": 400, "code": "invalid", "detail": "%s is no parameter of this call"}`, name)
-			return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil
-		}
-	}
-	for _, action := range []string{"-group", "-groups", ":retry", "/kinds", "/groups", "/findings"} {
-		if strings.HasSuffix(r.URL.Path, action) {
-			r = r.Clone(r.Context())
-			r.URL.Path += "-unknown"
-		}
-	}
-	return p.RoundTripper.RoundTrip(r)
-}
-
-func TestOlderServer(t *testing.T) {
-	inBank(t, chronos.Job{}, func(t *testing.T, b *bank) {
-		id := b.book(chronos.TriggerRequest{Group: "ann"}, "one", "two")
-		b.transport = previousRelease{b.transport}
-		for _, line := range []string{"pause book --group g", "resume book --group g", "paused-groups book", "jobs --paused-groups", "retry book --all", "retry " + id} {
-			b.says(exitFailed, line, "the server is older than this command")
-		}
-		b.says(exitDone, "status", "1 job is failing")
-		b.says(exitDone, "why book", "2 like: the bank is down")
-		b.says(exitDone, "redrive book --all", "2 runs are redriven")
 	})
 }

@@ -38,12 +38,9 @@ func TestSelectionByPayload(t *testing.T) {
 
 func TestPayloadSearchIsNeverDropped(t *testing.T) {
 	withCustomers(t, func(s customers) {
-		older := *s.terminal
-		older.transport = withoutParams(s.transport, "payload")
 		disabled := terminalOf(s.t, s.r.Scheduler)
 		for _, line := range searches {
 			s.says(exitUsage, line+" mail --payload-part=", "--payload-part is empty")
-			older.says(exitFailed, line+" mail --payload-part ann@", "server is older")
 			disabled.says(exitFailed, line+" mail --payload-part ann@", "AllowPayloads")
 		}
 		s.says(exitUsage, "redrive mail --payload-part ann@", "needs --all")

@@ -65,20 +65,15 @@ to allow it (chronoshttp.Config.AllowRecover).`,
 	return cmd
 }
 
-// explainRecoverError adds advice to the error of a server that is too old, or has not answered.
+// explainRecoverError adds advice to the error of a server that has not answered.
 func explainRecoverError(err error, confirmed bool) error {
-	var refused *apiError
-	isAnswer := errors.As(err, &refused)
-	switch {
-	case isAnswer && refused.Status == http.StatusNotFound:
-		return errors.New("this node runs a release of Chronos that cannot recover while it runs; " +
-			"ask a survivor with a newer one, or recover with peers.json (https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#if-no-survivor-is-running)")
-	case !isAnswer && confirmed:
+	switch _, isAnswer := errors.AsType[*apiError](err); {
+	case isAnswer:
+		return err
+	case confirmed:
 		return fmt.Errorf("%w; the recovery may have begun, so repeat this command", err)
-	case !isAnswer:
-		return fmt.Errorf("%w; a load balancer leaves out nodes that are not ready, so give the address of a survivor itself", err)
 	}
-	return err
+	return fmt.Errorf("%w; a load balancer leaves out nodes that are not ready, so give the address of a survivor itself", err)
 }
 
 func (c *command) printRecovery(r recovery) error {

@@ -90,11 +90,6 @@ func TestRecoverWithoutAnAnswer(t *testing.T) {
 	w.transport = serverDown{}
 	wantText(t, w.want(exitFailed, "recover"), "connection refused", "give the address of a survivor itself")
 	wantText(t, w.want(exitFailed, "recover", "--confirm", "1-5f0c93a1b2c4"), "may have begun, so repeat")
-
-	w.transport = inProcess{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { // an older release
-		http.Error(w, `{"status": 404, "code": "not-found", "detail": "there is nothing at this path"}`, http.StatusNotFound)
-	})}
-	wantText(t, w.want(exitFailed, "recover"), "cannot recover while it runs", "peers.json")
 }
 
 func TestStatusShowsZones(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"time"
@@ -58,9 +57,9 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 				return falseSwitchError("unexpired")
 			}
 			if f.all {
-				return explainOlderServer(c.redriveAll(cmd.Context(), &f, args))
+				return c.redriveAll(cmd.Context(), &f, args)
 			}
-			return explainOlderServer(c.redriveOne(cmd.Context(), &f, args[0]))
+			return c.redriveOne(cmd.Context(), &f, args[0])
 		},
 	}
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
@@ -135,15 +134,11 @@ func (c *command) newestFailure(ctx context.Context, a *api, jobID string) (stri
 		return "", err
 	}
 	if len(failed) > 1 && !c.json {
-		e, err := a.readExpiry(ctx, jobID)
+		j, err := a.jobOrZero(ctx, jobID)
 		if err != nil {
 			return "", err
 		}
-		advice := "For all: chronos redrive " + jobID + " --all" + e.flag() + " --dry-run"
-		if e == unknownExpiry {
-			advice = "For the others: chronos runs " + jobID + " --failed --verbose"
-		}
-		c.warn("This is only the newest failed run. %s", advice)
+		c.warn("This is only the newest failed run. For all: chronos redrive %s --all%s --dry-run", jobID, j.unexpiredFlag())
 	}
 	return failed[0].ID, nil
 }
@@ -179,13 +174,7 @@ const failuresMax = 100
 // It does not resolve a trigger with a group, or one with its own payload.
 // The schedule of each group is an origin of its own.
 func (a *api) unresolvedFailures(ctx context.Context, scope url.Values) (unresolved []run, err error) {
-	var failed []run
-	failures := maps.Clone(scope)
-	failures["status"] = unsuccessful
-	err = onlyUnrepaired(failures, func(query url.Values) (err error) {
-		failed, err = a.wantedRuns(ctx, query, failuresMax)
-		return err
-	})
+	failed, err := a.wantedRuns(ctx, with(unrepaired(scope), "status", unsuccessful...), failuresMax)
 	if err != nil {
 		return nil, err
 	}
@@ -216,13 +205,9 @@ func (a *api) unresolvedFailures(ctx context.Context, scope url.Values) (unresol
 	return unresolved, nil
 }
 
-// wantedRuns is runs without those whose schedule is gone or has ended before them, if the server can tell.
+// wantedRuns is runs without those whose schedule is gone or has ended before them.
 func (a *api) wantedRuns(ctx context.Context, query url.Values, limit int) ([]run, error) {
-	found, err := a.runs(ctx, with(query, "wanted", "true"), limit)
-	if isUnknownCall(err) {
-		return a.runs(ctx, query, limit)
-	}
-	return found, err
+	return a.runs(ctx, with(query, "wanted", "true"), limit)
 }
 
 // isUnwanted reports whether no bulk repair would take a run: its schedule is gone or has ended before it, or it was left

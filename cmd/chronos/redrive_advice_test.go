@@ -96,11 +96,11 @@ func TestAdviceForALineBehindAnExpiredFailure(t *testing.T) {
 		l.s.MustTrigger("codes", chronos.TriggerRequest{Group: "old0", Payload: []byte("next")})
 		l.mend()
 		own := l.withoutFindings()
-		own.says(exitDone, "status", "chronos redrive "+failed+" --unexpired")
+		own.says(exitDone, "why codes", "chronos redrive "+failed+" --unexpired")
 		l.s.Pass(40 * time.Minute)
 		l.says(exitFailed, "redrive "+failed+" --unexpired", "chronos dismiss "+failed, "chronos resume codes --group old0")
-		own.says(exitDone, "status", "chronos dismiss "+failed, "!chronos redrive")
-		l.follow(own.advice("status"))
+		own.says(exitDone, "why codes", "chronos dismiss "+failed, "!chronos redrive")
+		l.follow(own.advice("why codes"))
 		l.hasSent("next")
 		l.says(exitDone, "status", "Nothing needs attention")
 	})
@@ -161,23 +161,6 @@ func TestAdviceForADueTimeThatNeverRan(t *testing.T) {
 		l.says(exitDone, "why "+id, "chronos redrive "+id+" --unexpired")
 		l.s.Pass(time.Hour)
 		l.says(exitDone, "why "+id, "chronos dismiss "+id, "!chronos redrive")
-	})
-}
-
-// An older server refuses --unexpired, and a redrive without it is not safe.
-func TestAdviceOfAnOlderServerHasNoRedriveForAJobThatExpires(t *testing.T) {
-	inLogins(t, chronos.Job{Schedule: chronos.Cron("30 0 * * *")}, func(l *logins) {
-		l.transport = withoutParams(l.transport, "expired", "kept_steps", "failed_steps")
-		id := l.request(2, "new")
-		for _, question := range []string{"why codes", "why " + id} {
-			l.withoutFindings().says(exitDone, question, "cannot tell what has expired", "!chronos redrive")
-			if out, _ := l.call(strings.Fields(question)...); strings.Contains(out, "chronos redrive") {
-				l.t.Errorf("with the server's findings, %s says:\n%s", question, out)
-			}
-		}
-		l.says(exitDone, "pause codes")
-		l.s.Pass(40 * time.Minute)
-		l.says(exitDone, "resume codes", "skipped 1 run", "cannot tell what has expired", "!chronos redrive")
 	})
 }
 

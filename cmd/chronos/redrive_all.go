@@ -28,11 +28,6 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return err
 	}
 	defer a.close()
-	if f.failedSteps { // also in a dry run, which must not promise what the server would refuse
-		if err := a.requireRiskFilters(ctx, query.Get("job")); err != nil {
-			return err
-		}
-	}
 	selected, err := c.selectRedrivable(ctx, a, query)
 	if err != nil {
 		return err
@@ -110,15 +105,12 @@ func (c *command) previewRedrive(ctx context.Context, a *api, b batch, failedSte
 }
 
 // leaveOut removes from a batch the runs for which a filter of the API is true, and returns their number. It removes
-// none if the user has selected by that filter, or if the server is too old to have it.
+// none if the user has selected by that filter.
 func (a *api) leaveOut(ctx context.Context, b *batch, filter string) (int, error) {
 	if b.query.Has(filter) {
 		return 0, nil
 	}
 	counts, err := a.countRuns(ctx, with(b.query, filter, "true"), countMax)
-	if isUnknownCall(err) {
-		return 0, nil
-	}
 	n := counts.total().N
 	b.query = with(b.query, filter, "false")
 	b.matched.N = max(0, b.matched.N-n)
@@ -143,9 +135,6 @@ func (a *api) leaveOutSettled(ctx context.Context, b *batch) (err error) {
 func (a *api) leaveOutUnwanted(ctx context.Context, b *batch) error {
 	wanted := with(b.query, "wanted", "true")
 	counts, err := a.countRuns(ctx, wanted, countMax)
-	if isUnknownCall(err) {
-		return nil
-	}
 	if n := counts.total().N; err == nil && n < b.matched.N {
 		b.unwanted = b.matched.N - n
 		b.matched.N = n

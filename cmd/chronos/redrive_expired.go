@@ -4,30 +4,16 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"strings"
 )
 
 // A redrive ignores Job.Expires. So the command says what of its selection has expired, and --unexpired leaves that out.
 
-// requireRiskFilters returns an error if the server lacks the filters expired and kept_steps. Such a server also shows
-// no execution as expired, and cannot repeat the failed steps of a selection. jobID may be empty; it is for a
-// user who may read only that job.
-func (a *api) requireRiskFilters(ctx context.Context, jobID string) error {
-	// No run is this old, so the server has nothing to search.
-	query := url.Values{"job": {jobID}, "expired": {"false"}, "to": {"1970-01-02T00:00:00Z"}, "limit": {"1"}}
-	return a.get(ctx, "/executions?"+query.Encode(), nil)
-}
-
-// countExpired counts the expired runs of a batch, or with --unexpired those that it leaves out. It counts none if the
-// server cannot tell.
+// countExpired counts the expired runs of a batch, or with --unexpired those that it leaves out.
 func (a *api) countExpired(ctx context.Context, b *batch) error {
 	n, err := a.countSelected(ctx, with(b.query, "expired", "true"))
-	switch {
-	case isUnknownCall(err):
-		return nil
-	case b.query.Get("expired") == "false":
+	if b.query.Get("expired") == "false" {
 		b.expiredLeftOut = n
-	default:
+	} else {
 		b.expired = n
 	}
 	return err
@@ -53,12 +39,8 @@ func (c *command) reportExpiredRun(x run) error {
 	return c.paragraph("This run has expired. A redrive runs expired work, too, unless you add --unexpired.", "")
 }
 
-// readUnexpired reads a run, and returns an error if it has expired or if the server cannot tell.
+// readUnexpired reads a run, and returns an error if it has expired.
 func (a *api) readUnexpired(ctx context.Context, id string) (x run, err error) {
-	jobID, _, _ := strings.Cut(id, ":")
-	if err := a.requireRiskFilters(ctx, jobID); err != nil {
-		return x, err
-	}
 	if err := a.get(ctx, "/executions/"+escaped(id)+"?sync=true", &x); err != nil || !x.Expired {
 		return x, err
 	}

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -158,34 +156,6 @@ func TestRedriveOfOneExpiredRun(t *testing.T) {
 		l.says(exitDone, "redrive "+oldID, "runs again", "This run has expired", "--unexpired")
 		l.says(exitDone, "redrive codes --wait --json", `"status":"succeeded"`, `"expired":true`)
 		l.hasSent("new", "new", "old", "old")
-	})
-}
-
-// withoutParams answers as a server that lacks some parameters.
-func withoutParams(next http.RoundTripper, names ...string) http.RoundTripper {
-	return roundTripper(func(r *http.Request) (*http.Response, error) {
-		at := slices.IndexFunc(names, r.URL.Query().Has)
-		if at < 0 {
-			return next.RoundTrip(r)
-		}
-		body := fmt.Sprintf(`{"status": 400, "code": "invalid", "detail": "%s is no parameter of this call"}`, names[at])
-		return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil
-	})
-}
-
-func TestExpiryOnAnOlderServer(t *testing.T) {
-	inLogins(t, chronos.Job{}, func(l *logins) {
-		_, newID := l.failOldAndNew()
-		l.transport = withoutParams(l.transport, "expired", "kept_steps", "failed_steps")
-		for _, line := range []string{
-			"runs --expired", "runs --unexpired --json", "runs --kept-steps", "dismiss codes --all --expired", "dismiss codes --all --kept-steps",
-			"redrive codes --all --unexpired", "redrive codes --all --kept-steps", "redrive codes --all --failed-steps",
-			"redrive codes --all --failed-steps --dry-run", "redrive codes --unexpired", "redrive " + newID + " --unexpired",
-		} {
-			l.says(exitFailed, line, "the server is older than this command")
-		}
-		l.hasSent()
-		l.says(exitDone, "redrive codes --all", "5 runs are redriven", "!expired")
 	})
 }
 

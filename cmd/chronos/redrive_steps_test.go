@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
-	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -75,29 +72,5 @@ func TestRedriveFailedStepsOfASelection(t *testing.T) {
 		if n := p.calls.Load(); n != 3 {
 			p.t.Errorf("%d calls of steps, want two for ann and one for bob", n)
 		}
-	})
-}
-
-// withoutFailedSteps renames the field, so that the server does not know it.
-type withoutFailedSteps struct{ http.RoundTripper }
-
-func (w withoutFailedSteps) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Method == http.MethodPost {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			return nil, err
-		}
-		r = r.Clone(r.Context())
-		r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("failed_steps"), []byte("future_steps"))))
-	}
-	return w.RoundTripper.RoundTrip(r)
-}
-
-func TestFailedStepsOfAnOlderServer(t *testing.T) {
-	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
-		p.transport = withoutFailedSteps{p.transport}
-		p.says(exitFailed, "redrive job --failed-steps", "the server is older than this command")
-		p.says(exitDone, "runs job --json", `"status":"failed"`, `"attempt":1`)
-		p.says(exitDone, "redrive job", "runs again")
 	})
 }

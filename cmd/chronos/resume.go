@@ -45,7 +45,7 @@ func (c *command) resumeCommand() *cobra.Command {
 				return err
 			}
 			if before != "" {
-				return explainOlderServer(c.resumeGroups(cmd.Context(), args, before))
+				return c.resumeGroups(cmd.Context(), args, before)
 			}
 			if group != "" {
 				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, "is not paused now")

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -87,9 +86,6 @@ func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) 
 		return nil
 	}
 	slices.SortFunc(pauses, func(a, b skipped) int { return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Group, b.Group)) })
-	if at := slices.IndexFunc(pauses, func(s skipped) bool { return s.expires }); at >= 0 && a.expiryOf(ctx, pauses[at].Job, true) == unknownExpiry {
-		return c.reportUnfiltered(ctx, a, pauses)
-	}
 	var wanted []skipped
 	for _, s := range pauses {
 		s.N -= s.Excused
@@ -98,28 +94,6 @@ func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) 
 		}
 	}
 	return cmp.Or(c.reportWanted(ctx, a, wanted), c.reportExcused(ctx, a, pauses))
-}
-
-// reportUnfiltered is reportSkipped for a server that cannot tell what has expired. It advises no redrive of a job with Expires.
-func (c *command) reportUnfiltered(ctx context.Context, a *api, pauses []skipped) error {
-	var lasting []skipped
-	runsOfJob := map[string]int{}
-	for _, s := range pauses {
-		if s.expires {
-			runsOfJob[s.Job] += s.N
-		} else {
-			lasting = append(lasting, s)
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(runsOfJob)) {
-		if err := c.say("The pause has skipped %s of %s.", plural(runsOfJob[id], "run"), id); err != nil {
-			return err
-		}
-		if err := c.printAdvice(unknownExpiryAdvice(id)); err != nil {
-			return err
-		}
-	}
-	return c.reportSkipped(ctx, a, lasting...)
 }
 
 // printAdviceBelow prints a sentence, and a command in each line below it.
@@ -143,7 +117,7 @@ func (c *command) reportExcused(ctx context.Context, a *api, pauses []skipped) e
 			case !s.expires:
 				redrives = append(redrives, "chronos redrive "+id)
 			case a.get(ctx, "/executions/"+escaped(id), &x) != nil || !x.Expired: // nothing is owed, so an expired run needs no dismissal
-				redrives = append(redrives, "chronos redrive "+id+filteredExpiry.flag())
+				redrives = append(redrives, "chronos redrive "+id+unexpiredFlag)
 			}
 		}
 	}
@@ -191,7 +165,7 @@ func (a *api) repairsOfSkipped(ctx context.Context, pauses []skipped) (redrives,
 		// The resume is done, so a failed count is no error. The redrive is safe without it.
 		expired, _ := a.countNeverRan(ctx, with(s.query(), "expired", "true"))
 		if expired.N < s.N || s.IsFloor {
-			redrives = append(redrives, s.command("redrive")+filteredExpiry.flag())
+			redrives = append(redrives, s.command("redrive")+unexpiredFlag)
 		}
 		if expired.N > 0 {
 			dismissals = append(dismissals, s.command("dismiss")+" --expired")

@@ -27,12 +27,12 @@ pauses still apply. For a run that has no attempts left, use "chronos redrive".`
 				return err
 			}
 			if f.all {
-				return explainOlderServer(c.retryAll(cmd.Context(), &f, args))
+				return c.retryAll(cmd.Context(), &f, args)
 			}
 			if !isExecution(args[0]) {
 				return usageError(fmt.Sprintf("%q is no execution; to start all retries of a job, add --all", args[0]))
 			}
-			return explainOlderServer(c.retryOne(cmd.Context(), &f, args[0]))
+			return c.retryOne(cmd.Context(), &f, args[0])
 		},
 	}
 	f.addTo(cmd, []string{"pending"}, "the `STATUS` pending selects the retries of all jobs")

@@ -80,7 +80,7 @@ func (c *command) printRuns(ctx context.Context, a *api, query url.Values, limit
 		err = c.printTable(t, readErr, emptyText, truncated)
 	}
 	if err != nil {
-		return explainOlderServer(err)
+		return err
 	}
 	c.explainPayloadSearch(query, n == 0, gaps.PayloadsHidden)
 	if c.json || truncated {

@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -55,7 +53,7 @@ By default, a new schedule is in UTC, and uses the payload of the job.`,
 			}
 			done, err := a.schedule(cmd.Context(), req)
 			if err != nil {
-				return explainOlderServer(err)
+				return err
 			}
 			for _, text := range scheduleWarnings(strings.Join(append([]string{req.text}, done.Kept...), "; ")) {
 				c.warn("Note: %s.", text)
@@ -99,95 +97,23 @@ type rescheduleBody struct {
 	Drop     []string `json:"drop,omitzero"`
 }
 
-func (a *api) reschedule(ctx context.Context, req scheduleRequest, drop []string) (done scheduleResult, err error) {
-	body := rescheduleBody{Group: req.group, Schedule: req.text, Binary: req.payload, Drop: drop}
+// schedule edits the schedule of a group, or creates it.
+func (a *api) schedule(ctx context.Context, req scheduleRequest) (done scheduleResult, err error) {
+	body := rescheduleBody{Group: req.group, Schedule: req.text, Binary: req.payload, Drop: req.drop}
 	if req.hasPayload && len(req.payload) == 0 {
 		body.Text = new(string)
 	}
-	err = a.call(ctx, http.MethodPost, jobPath(req.job, ":reschedule"), body, &done)
-	return done, err
-}
-
-// schedule edits the schedule of a group, or creates it.
-func (a *api) schedule(ctx context.Context, req scheduleRequest) (scheduleResult, error) {
-	done, err := a.reschedule(ctx, req, append([]string{}, req.drop...)) // a server that keeps no options refuses even an empty list
-	switch {
-	case isUnknownCall(err):
-		return a.scheduleOnOlderServer(ctx, req)
-	case isNotFound(err):
+	if err = a.call(ctx, http.MethodPost, jobPath(req.job, ":reschedule"), body, &done); isNotFound(err) {
 		return a.createSchedule(ctx, req)
 	}
 	return done, err
-}
-
-// scheduleOnOlderServer reads the zone and the options to keep, because the server would drop them.
-func (a *api) scheduleOnOlderServer(ctx context.Context, req scheduleRequest) (done scheduleResult, err error) {
-	old, err := a.currentSchedule(ctx, schedulePath(req.job, req.group)+"&payloads="+strconv.FormatBool(!req.hasPayload))
-	var refused *apiError
-	switch {
-	case errors.As(err, &refused) && refused.Status == http.StatusForbidden:
-		return a.editOnOlderServer(ctx, req, nil)
-	case err != nil:
-		return done, err
-	case old == nil:
-		return a.createSchedule(ctx, req)
-	}
-	edited, err := bridge.EditedScheduleOf(req.job, req.group, old.Schedule, req.text, req.drop, time.Now())
-	if err != nil {
-		return done, fmt.Errorf("the schedule %w", err)
-	}
-	if err := edited.Err(); err != nil {
-		return done, err
-	}
-	kept := bridge.KeptOptions(req.text, edited.String())
-	req.text = namingUTC(edited.String())
-	done, err = a.editOnOlderServer(ctx, req, old)
-	done.Former = old.Schedule
-	done.Dropped = bridge.DroppedOptions(old.Schedule, req.text)
-	done.Kept = kept
-	return done, err
-}
-
-// namingUTC names the zone in each rule of a stored text, because :reschedule would give the others the group's.
-func namingUTC(text string) string {
-	rules := strings.Split(text, " | ")
-	for i, rule := range rules {
-		if !strings.HasPrefix(rule, "CRON_TZ=") {
-			rules[i] = "CRON_TZ=UTC " + rule
-		}
-	}
-	return strings.Join(rules, " | ")
-}
-
-// editOnOlderServer stores a text, and keeps the payload even if the server can only replace a whole schedule. old is
-// nil if the user may not read it.
-func (a *api) editOnOlderServer(ctx context.Context, req scheduleRequest, old *groupSchedule) (scheduleResult, error) {
-	done, err := a.reschedule(ctx, req, nil)
-	switch {
-	case !isUnknownCall(err) && isNotFound(err) && old == nil:
-		return a.createSchedule(ctx, req)
-	case !isUnknownCall(err):
-		return done, err
-	case req.hasPayload:
-	case old == nil || old.PayloadHidden:
-		return done, errors.New("not done: the schedule has a payload that you may not read, and this server would lose it; give it with --payload-file, or deploy the program with a newer chronoshttp")
-	default:
-		req.payload = append([]byte(old.Text), old.Binary...)
-	}
-	return a.replaceSchedule(ctx, req)
 }
 
 func (a *api) createSchedule(ctx context.Context, req scheduleRequest) (scheduleResult, error) {
-	done, err := a.replaceSchedule(ctx, req)
-	done.Created = true
-	return done, err
-}
-
-func (a *api) replaceSchedule(ctx context.Context, req scheduleRequest) (scheduleResult, error) {
 	next, err := a.shared.Schedule(ctx, req.job, req.group, req.text, req.payload)
 	s := chronos.Cron(req.text)
 	inWords := s.HashKey(store.SeriesID(req.job, req.group)).Describe()
-	return scheduleResult{Group: req.group, NextDue: next, Schedule: s.String(), InWords: inWords}, a.fromShared(err)
+	return scheduleResult{Group: req.group, NextDue: next, Schedule: s.String(), InWords: inWords, Created: true}, a.fromShared(err)
 }
 
 // currentSchedule reads the schedule at a path with all acknowledged changes. It returns nil if there is none.

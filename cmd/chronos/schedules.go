@@ -47,7 +47,7 @@ func (c *command) schedulesCommand() *cobra.Command {
 				return err
 			}
 			defer a.close()
-			return explainOlderServer(c.printSchedules(cmd.Context(), a, args[0], group, limit))
+			return c.printSchedules(cmd.Context(), a, args[0], group, limit)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only that of this `GROUP`")

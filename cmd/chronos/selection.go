@@ -245,6 +245,11 @@ func with(query url.Values, name string, values ...string) url.Values {
 	return out
 }
 
+// unrepaired returns a copy of a query that leaves out the runs which are replaced or dismissed.
+func unrepaired(query url.Values) url.Values {
+	return with(with(query, "replaced", "false"), "dismissed", "false")
+}
+
 // count is a number of runs.
 type count struct {
 	N       int  `json:"count"`

@@ -121,7 +121,6 @@ func TestStatusOfCluster(t *testing.T) {
 		c.Kill(followers[0])
 		time.Sleep(time.Minute)
 		w.says(exitDone, "status", "Node "+followers[0]+" is down", "no running node has")
-		w.withoutFindings().says(exitDone, "status", "Node "+followers[0]+" is down", `1 run is waiting for a running node with handler "work" and label gpu=yes`)
 		c.Kill(followers[1])
 		time.Sleep(time.Minute)
 		w.says(exitDone, "status", "knows no leader", "!leader 0 of")

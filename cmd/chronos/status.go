@@ -84,10 +84,7 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 		}
 	}
 	o.Findings, err = a.findings(ctx)
-	switch {
-	case isUnknownCall(err):
-		err = c.completeOlderOverview(ctx, a, &o)
-	case err == nil:
+	if err == nil {
 		err = o.complete(ctx, a)
 	}
 	if err != nil && len(o.Findings) > 0 { // a stopped scheduler may not read, and then its status matters most
@@ -143,7 +140,7 @@ func (c *command) printOverview(o overview) error {
 	if !o.Stopped {
 		add("Node", "%s, feature level %d", s.Node, s.Level)
 	}
-	if s.isStale() {
+	if s.Stale {
 		add("As of", "%s: this node has lost its leader, so what follows may be old", c.lastContactText(s))
 	}
 	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.failingJobs(), o.Jobs.Overdue, o.Jobs.Paused)
@@ -206,9 +203,6 @@ func (c *command) printMembers(s status) error {
 	return t.print()
 }
 
-// isStale reports whether the answering node has lost its leader, so that its state may be old. Older servers do not set Stale.
-func (s status) isStale() bool { return s.Stale || (s.Clustered && s.Leader == "") }
-
 func (c *command) lastContactText(s status) string {
 	if s.LastContact.IsZero() {
 		return "before its start"
@@ -218,7 +212,7 @@ func (c *command) lastContactText(s status) string {
 
 // attemptsCell says how busy a node is, if that is known.
 func attemptsCell(m member, s status) cell {
-	if m.Stale || s.isStale() {
+	if m.Stale || s.Stale {
 		return cell{"-", faint}
 	}
 	return cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)}

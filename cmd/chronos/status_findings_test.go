@@ -180,8 +180,8 @@ func TestAlternativesEndOutsideQuotes(t *testing.T) {
 
 func TestStatusThatCannotReadTheJobsFailsWithItsFirstFinding(t *testing.T) {
 	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
-		b.withoutRoute("/jobs:summary").says(exitFailed, "status", "!Nothing needs attention")
+		b.notFinding("/jobs:summary").says(exitFailed, "status", "!Nothing needs attention")
 		b.book(chronos.TriggerRequest{Group: "ann"}, "one")
-		b.withoutRoute("/jobs:summary").says(exitFailed, "status", `1 execution of group "ann" of job book failed`)
+		b.notFinding("/jobs:summary").says(exitFailed, "status", `1 execution of group "ann" of job book failed`)
 	})
 }

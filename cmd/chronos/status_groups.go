@@ -41,7 +41,7 @@ func (l line) is(other line) bool {
 	return l.Job == other.Job && l.Group == other.Group && l.Node == other.Node
 }
 
-// lines returns the largest or the oldest lines of a job, or of all jobs if job is "". It returns none for an older server.
+// lines returns the largest or the oldest lines of a job, or of all jobs if job is "".
 func (a *api) lines(ctx context.Context, job string, oldest bool, limit int) (lines []line, err error) {
 	query := url.Values{"oldest": {strconv.FormatBool(oldest)}}
 	if job != "" {
@@ -51,9 +51,6 @@ func (a *api) lines(ctx context.Context, job string, oldest bool, limit int) (li
 		lines = append(lines, line{whole: whole})
 		return json.Unmarshal(whole, &lines[len(lines)-1])
 	})
-	if isUnknownCall(err) {
-		return nil, nil
-	}
 	return lines, err
 }
 

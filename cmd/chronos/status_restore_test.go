@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// For a day, status says what a restore has lost, and its advice leads to the runs.
+// For a day, status says what a restore has lost, and runs lists that.
 func TestStatusAfterRestore(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
@@ -29,11 +29,10 @@ func TestStatusAfterRestore(t *testing.T) {
 		r.Start()
 		w := terminalOf(r.T, r.Scheduler)
 		w.width = 0
-		const advice = "runs --status missed --status lost --since 2000-01-01T01:00:00Z"
+		const lost = "runs --status missed --status lost --since 2000-01-01T01:00:00Z"
 		w.says(exitDone, "status", "results after 2000-01-01 00:00", "left out 3 executions")
-		w.withoutFindings().says(exitDone, "status", "from the backup of", "Triggers, edits and results after 2000-01-01 00:00", "2 runs as missed, and 1 as lost", advice)
-		if out := w.want(exitDone, strings.Fields(advice)...); strings.Count(out, "backup was restored") != 3 {
-			r.T.Errorf("the advice leads to %s", out)
+		if out := w.want(exitDone, strings.Fields(lost)...); strings.Count(out, "backup was restored") != 3 {
+			r.T.Errorf("the lost runs are %s", out)
 		}
 		w = restartAfter(r, 23*time.Hour)
 		w.says(exitDone, "status", "may be lost")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
@@ -29,14 +28,11 @@ func TestStatusOfAClusterThatLosesVoters(t *testing.T) {
 }
 
 func TestStatusSaysThatFailuresWereCut(t *testing.T) {
-	var n jobCounts
-	if err := json.Unmarshal([]byte(`{"failing": 1, "failures_cut": true}`), &n); err != nil {
-		t.Fatal(err)
-	}
-	e := &explanation{}
-	if e.aboutJobs(n, nil); len(e.findings) != 2 || !strings.Contains(e.findings[1].Text, "more jobs may be failing") {
-		t.Errorf("%+v", e.findings)
-	}
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		b.says(exitDone, "status", "!more may be failing")
+		cut := b.answering("/jobs:summary", func() *http.Response { return success(`{"failing": 1, "failures_cut": true}`) })
+		cut.says(exitDone, "status", "more may be failing")
+	})
 }
 
 func TestJobsSaysThatFailuresWereCut(t *testing.T) {
@@ -71,9 +67,7 @@ func TestStatusBlamesTheBlockedPort(t *testing.T) {
 			Warnings: []warning{{Kind: chronos.WarningUnreachable, Problem: "node a is blocked", Advice: "open its port"}},
 		}
 		e := &explanation{}
-		e.aboutCluster(s)
 		e.aboutScheduler(s)
-		e.aboutNodes(s)
 		for _, f := range e.findings {
 			if !strings.HasPrefix(f.Do, "open ") {
 				t.Errorf("with the leader %q: %+v", leader, f)

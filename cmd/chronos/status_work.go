@@ -31,8 +31,6 @@ func (w *work) readWork(ctx context.Context, a *api, isStuck func(line) bool) (e
 	isRefusal := errors.As(err, &refused)
 	switch {
 	case err == nil:
-	case isUnknownCall(err):
-		w.noKinds = "the server is too old to count by handler, or to list blocked groups"
 	case isRefusal && refused.Status == http.StatusConflict:
 		w.noKinds = "not counted yet: the jobs from before an upgrade or a restore are still being counted"
 	case isRefusal && refused.Status == http.StatusForbidden: // the line "Queues" of the summary tells the user

@@ -62,7 +62,7 @@ func (c *command) triggerCommand() *cobra.Command {
 			}
 			x, err := a.shared.Trigger(cmd.Context(), args[0], req)
 			if err != nil {
-				return explainOlderServer(a.fromShared(err))
+				return a.fromShared(err)
 			}
 			if x.Duplicate {
 				cause := "The key was in use"

@@ -26,7 +26,7 @@ a customer who leaves, use "chronos end-group".`,
 			}
 			old, err := a.currentSchedule(cmd.Context(), schedulePath(args[0], group))
 			if err != nil {
-				return explainOlderServer(err)
+				return err
 			}
 			if err := a.shared.Unschedule(cmd.Context(), args[0], group); err != nil {
 				return a.fromShared(err)

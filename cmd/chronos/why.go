@@ -70,7 +70,6 @@ use "chronos runs --verbose".`,
 			switch {
 			case group != "":
 				found, err = c.explainGroup(cmd.Context(), a, args[0], group)
-				err = explainOlderServer(err)
 			case isExecution(args[0]):
 				found, err = c.explainRun(cmd.Context(), a, args[0])
 			default:

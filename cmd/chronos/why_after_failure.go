@@ -30,7 +30,7 @@ func (e *explanation) aboutAfterFailure(ctx context.Context, a *api) error {
 			}
 			return nil
 		})
-		if err != nil && !isUnknownCall(err) && !isNotFound(err) { // retention may have removed the failure since
+		if err != nil && !isNotFound(err) { // retention may have removed the failure since
 			return err
 		}
 	}

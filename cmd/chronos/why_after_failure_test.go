@@ -35,7 +35,7 @@ func TestWhyNamesTheCallOfAfterFailure(t *testing.T) {
 			for _, line := range questions {
 				w.says(exitDone, line, "The call of AfterFailure for "+id+" has failed: the help desk is down", "chronos why "+call, "!audit")
 				w.says(exitDone, line+" --json", `"code":"after-failure"`, `"execution":"`+call)
-				w.withoutRoute(":followers").says(exitDone, line, "boom", "!The call of")
+				w.notFinding(":followers").says(exitDone, line, "boom", "!The call of")
 			}
 			mended.Store(true)
 			w.says(exitDone, "redrive "+call+" --wait")

@@ -17,8 +17,7 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run) e
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return err
 		}
-		repair := runRepair{execution, a.expiryOf(ctx, e.job.ID, e.job.expires())}
-		e.aboutFailure(repair)
+		e.aboutFailure(runRepair{execution, e.job})
 	}
 	if n := e.job.State.Unrepaired; n > 1 || (n == 1 && len(failed) == 0) {
 		if err := e.aboutUnrepaired(ctx, a); err != nil {
@@ -63,12 +62,7 @@ func failureVerb(x run) string {
 // aboutUnrepaired adds a finding that counts the job's recent failures by their errors. They make the job a failing
 // one, whatever has succeeded since.
 func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
-	id := e.job.ID
-	var causes []string
-	err := onlyUnrepaired(url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}}, func(query url.Values) (err error) {
-		causes, err = a.errorLines(ctx, query)
-		return err
-	})
+	causes, err := a.errorLines(ctx, unrepaired(url.Values{"job": {e.job.ID}, "ended_from": {timeParam(time.Now().Add(-recent))}}))
 	if err != nil {
 		return err
 	}

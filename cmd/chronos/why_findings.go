@@ -11,12 +11,9 @@ import (
 
 // The server decides what needs attention. "chronos why" shows that verdict first, and its own sentences add the state.
 
-// findingsOfJob returns the server's findings about a job and its kind. An older server has none.
+// findingsOfJob returns the server's findings about a job and its kind.
 func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ error) {
 	all, err := a.findings(ctx)
-	if isUnknownCall(err) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +29,7 @@ func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ erro
 	}
 	// A finding that names another job, or none, may stand for this job, too.
 	alone, err := a.findingsAt(ctx, "/findings?job="+url.QueryEscape(j.ID))
-	if err != nil && !isUnknownCall(err) {
+	if err != nil {
 		return nil, err
 	}
 	for _, f := range alone {
@@ -62,29 +59,11 @@ func (e *explanation) addVerdict(ctx context.Context, a *api, applies func(findi
 	if applies != nil {
 		verdict = slices.DeleteFunc(verdict, func(f finding) bool { return !applies(f) })
 	}
-	if err == nil {
-		err = a.withholdLateRedrives(ctx, e.job.ID, verdict)
-	}
 	e.blocked = e.blocked || len(verdict) > 0
 	if e.isOfOneRun { // the server's advice is for the whole job
 		e.findings = append(e.findings, verdict...)
 	} else {
 		e.findings = append(verdict, e.findings...)
-	}
-	return err
-}
-
-// withholdLateRedrives replaces the redrives that a server advises for a job with Expires, if it cannot tell what has expired.
-func (a *api) withholdLateRedrives(ctx context.Context, jobID string, verdict []finding) error {
-	advisesRedrive := func(f finding) bool { return strings.Contains(f.Do, "chronos redrive") }
-	if !slices.ContainsFunc(verdict, advisesRedrive) {
-		return nil
-	}
-	expiry, err := a.readExpiry(ctx, jobID)
-	for i, f := range verdict {
-		if expiry == unknownExpiry && advisesRedrive(f) {
-			verdict[i].Do = unknownExpiryAdvice(jobID)
-		}
 	}
 	return err
 }

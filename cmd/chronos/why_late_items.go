@@ -30,11 +30,7 @@ type lateItems struct {
 // readLateItems reads each status on its own, so that many canceled items hide no missed one.
 func (a *api) readLateItems(ctx context.Context, scope url.Values) (late lateItems, err error) {
 	for _, status := range []string{"missed", "canceled"} {
-		var found []run
-		err = onlyUnrepaired(with(with(scope, "origin", "trigger"), "status", status), func(query url.Values) (err error) {
-			found, err = a.runs(ctx, query, lateItemsRead)
-			return err
-		})
+		found, err := a.runs(ctx, with(with(unrepaired(scope), "origin", "trigger"), "status", status), lateItemsRead)
 		if err != nil {
 			return late, err
 		}

@@ -96,7 +96,7 @@ func (a *api) readGroup(ctx context.Context, j job, group string) (g groupState,
 		return g, err
 	}
 	g.owed, err = a.runs(ctx, with(with(scope, "owed", "true"), "dismissed", "false"), failuresMax)
-	if err != nil && !isUnknownCall(err) {
+	if err != nil {
 		return g, err
 	}
 	if g.late, err = a.readLateItems(ctx, scope); err != nil {

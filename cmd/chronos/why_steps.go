@@ -14,7 +14,7 @@ type step struct {
 	At     time.Time `json:"at"`
 	Until  time.Time `json:"until,omitzero"` // of a sleep
 	Failed bool      `json:"failed,omitempty"`
-	Error  string    `json:"error,omitempty"` // an older server does not tell
+	Error  string    `json:"error,omitempty"`
 }
 
 // withSteps adds the steps to a run that comes from a list. Lists leave out steps, so it reads the run again.
