@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"time"
 )
 
@@ -87,6 +88,11 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 		sleep(ctx, max(jittered, min(f.retryAfter, longestPatience)))
 	}
 	return c.fail(fmt.Errorf("chronosclient: %w", ctx.Err()), last)
+}
+
+// post sends a body, and decodes an answer with the status into out.
+func (c *call) post(ctx context.Context, path string, body []byte, status int, out any) error {
+	return c.do(ctx, request{method: http.MethodPost, path: path, body: body, status: status}, out)
 }
 
 // sendWithin sends a request once. The time limit applies only if the client can repeat the request.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 )
 
@@ -21,18 +20,14 @@ func (c *Client) Erase(ctx context.Context, group string) (int, error) {
 	call := c.newCall()
 	var erased countJSON
 	err := call.do(ctx, request{method: http.MethodPost, path: "/groups:erase", body: body, status: http.StatusOK}, &erased)
-	if errors.Is(err, ErrNotFound) { // the route is missing; the caller must not conclude that the group has no data
-		return 0, call.fail(errCannotErase, nil)
+	if errors.Is(err, ErrNotFound) { // the caller must not conclude that the group has no data
+		return 0, call.fail(invalid("Config.URL", "does not lead to the API"), nil)
 	}
 	if err != nil {
 		return 0, err
 	}
 	return *erased.Count, nil
 }
-
-// errCannotErase is the error for a server that is too old. It matches ErrInvalid, as does the refusal of an upgraded
-// node whose cluster still has older nodes.
-var errCannotErase = fmt.Errorf("%w call: the server has no route to erase; upgrade all nodes, or check Config.URL", ErrInvalid)
 
 // eraseJob deletes a job with its history. It does not read the job first, because a deleted job can still have a history.
 func (c *call) eraseJob(ctx context.Context, id string, version uint64) error {
@@ -41,12 +36,8 @@ func (c *call) eraseJob(ctx context.Context, id string, version uint64) error {
 		r.header = ifVersion(version)
 	}
 	err := c.do(ctx, r, nil)
-	switch {
-	case errors.Is(err, ErrNotFound) && c.isUncertain(): // an earlier request of this call has erased it
+	if errors.Is(err, ErrNotFound) && c.isUncertain() { // an earlier request of this call has erased it
 		return nil
-	case refusal(err, http.StatusMethodNotAllowed) != nil: // the previous release takes the action for a part of the ID
-		return c.fail(errCannotErase, nil)
-	default:
-		return err
 	}
+	return err
 }

@@ -63,7 +63,6 @@ const codeLate = "late"
 // problem is the body of the scheduler's refusals.
 type problem struct {
 	Type, Title, Code, Detail       string
-	Errors                          []struct{ Field string }
 	Stored                          []string
 	Version                         uint64
 	Time                            int64

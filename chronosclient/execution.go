@@ -146,7 +146,7 @@ func (c *Client) Payload(ctx context.Context, id string) ([]byte, error) {
 const (
 	// serverWait is how long the server holds a request of Wait. Proxies allow that by default.
 	serverWait = 10 * time.Second
-	// longestPoll is the time between two requests to a server that does not hold them.
+	// longestPoll is the longest time between two requests if the server answers them at once.
 	longestPoll = time.Second
 	// waitsPerConnection is after how many requests Wait opens a new connection, which may reach another node. A node
 	// that is cut off from its cluster never sees the execution end, and reports no error.
@@ -162,19 +162,10 @@ func (c *Client) Wait(ctx context.Context, id string) (Execution, error) {
 	for n := 1; ; n++ {
 		next := time.Now().Add(pause)
 		x, err := c.readExecution(ctx, id, request{query: query, wait: serverWait, closesConnection: n%waitsPerConnection == 0})
-		if refusesParam(err, "wait") { // an older server cannot hold a request
-			x, err = c.Execution(ctx, id)
-		}
 		if err != nil || x.Final() {
 			return x, err
 		}
 		sleep(ctx, time.Until(next))
 		pause = min(2*pause, longestPoll)
 	}
-}
-
-// refusesParam reports whether the scheduler has refused a request because of a parameter.
-func refusesParam(err error, name string) bool {
-	e := refusal(err, http.StatusBadRequest)
-	return e != nil && len(e.problem.Errors) > 0 && e.problem.Errors[0].Field == name
 }

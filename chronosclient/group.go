@@ -44,7 +44,7 @@ func (c *Client) EndGroup(ctx context.Context, job, group string) error {
 		return err
 	}
 	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
-	return c.newCall().changeSchedules(ctx, jobPath(job)+":end-group", body, http.StatusNoContent, nil)
+	return c.newCall().post(ctx, jobPath(job)+":end-group", body, http.StatusNoContent, nil)
 }
 
 // EndGroup is [Client.EndGroup] for this job.

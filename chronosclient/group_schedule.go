@@ -42,7 +42,7 @@ func (c *Client) Schedule(ctx context.Context, job, group, schedule string, payl
 		return time.Time{}, err
 	}
 	var stored groupScheduleJSON
-	err = c.newCall().changeSchedules(ctx, jobPath(job)+":schedule", encodeSchedule(g), http.StatusOK, &stored)
+	err = c.newCall().post(ctx, jobPath(job)+":schedule", encodeSchedule(g), http.StatusOK, &stored)
 	return stored.NextDue, err
 }
 
@@ -74,7 +74,7 @@ func (c *Client) ScheduleAll(ctx context.Context, job string, schedules []GroupS
 		part := firstPart(encoded[sent:], most)
 		body := slices.Concat([]byte(`{"schedules":[`), bytes.Join(part, []byte(",")), []byte("]}"))
 		var stored scheduledAllJSON
-		err := call.changeSchedules(ctx, jobPath(job)+":schedule-all", body, http.StatusOK, &stored)
+		err := call.post(ctx, jobPath(job)+":schedule-all", body, http.StatusOK, &stored)
 		if refusal(err, http.StatusRequestEntityTooLarge) != nil && len(part) > 1 { // the server has a lower limit
 			most = len(part) / 2
 			continue
@@ -95,7 +95,7 @@ func (c *Client) Unschedule(ctx context.Context, job, group string) error {
 		return err
 	}
 	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
-	return c.newCall().changeSchedules(ctx, jobPath(job)+":unschedule", body, http.StatusNoContent, nil)
+	return c.newCall().post(ctx, jobPath(job)+":unschedule", body, http.StatusNoContent, nil)
 }
 
 // ScheduleOf returns the schedule of a group, with all changes that any node has acknowledged, or ErrNotFound. It needs
@@ -192,15 +192,6 @@ func typedSchedule[T any](stored GroupSchedule[[]byte], err error) (GroupSchedul
 
 func withPayload[From, To any](g GroupSchedule[From], payload To) GroupSchedule[To] {
 	return GroupSchedule[To]{g.Group, g.Schedule, payload, g.PayloadHidden, g.NextDue, g.Paused, g.Last}
-}
-
-// changeSchedules posts a change of schedules, and explains the refusal of a server that is too old.
-func (c *call) changeSchedules(ctx context.Context, path string, body []byte, status int, out any) error {
-	err := c.do(ctx, request{method: http.MethodPost, path: path, body: body, status: status}, out)
-	if refusal(err, http.StatusMethodNotAllowed) != nil { // such a server takes the action for a part of the ID
-		return c.fail(invalid("call", "the server has no route for this call; upgrade all nodes, or check Config.URL"), nil)
-	}
-	return err
 }
 
 func (c *Client) readSchedules(ctx context.Context, job, after string) (page groupSchedulesJSON, err error) {

@@ -74,10 +74,10 @@ func (req TriggerRequest) check() error {
 	)
 }
 
-// temporaryKeyPrefix equals chronos.TemporaryKeyPrefix. An older server treats such a key like any other.
+// temporaryKeyPrefix equals chronos.TemporaryKeyPrefix.
 const temporaryKeyPrefix = "chronos.temp:"
 
-// triggerJSON leaves out unset fields, because an older server refuses those that it does not know.
+// triggerJSON is a trigger in a request.
 type triggerJSON struct {
 	At          time.Time `json:"at,omitzero"`
 	Key         string    `json:"key,omitempty"`

@@ -94,7 +94,7 @@ func withoutValues[T any](err error) string {
 	return fmt.Sprintf("a value of type %v fails with a %T", t, err)
 }
 
-// escapedMax is the size of the largest payload that every release takes.
+// escapedMax is the size up to which a payload keeps the escapes of json.Marshal.
 const escapedMax = 256 << 10
 
 // marshalUnescaped is json.Marshal without its six bytes for each '<', '>' and '&', which can triple an HTML document.

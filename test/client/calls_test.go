@@ -122,14 +122,6 @@ func TestWaitHoldsOneRequestAtATime(t *testing.T) {
 	})
 }
 
-// asPreviousRelease makes a node refuse the parameter wait, as that release does.
-func asPreviousRelease(e *exchange) *http.Response {
-	if e.URL.Query().Has("wait") {
-		e.URL.RawQuery = "wait=unknown"
-	}
-	return e.deliver()
-}
-
 func TestReadsOnANodeThatIsBehind(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, nodes *rig.Cluster) {
 		ctx, leader, behind := t.Context(), nodes.Leader(), nodes.Follower()
@@ -139,9 +131,7 @@ func TestReadsOnANodeThatIsBehind(t *testing.T) {
 		nodes.MustPut(chronos.Job{ID: "job", Handler: "h"})
 		must(c.Get(ctx, "job"))
 		trigger := func(req chronos.TriggerRequest) string { return must(nodes.Nodes[leader].Trigger(ctx, "job", req)).ID }
-		for _, b.fault = range []func(*exchange) *http.Response{nil, asPreviousRelease} {
-			equal(t, "status", must(c.Wait(ctx, trigger(chronos.TriggerRequest{}))).Status, chronosclient.StatusSucceeded)
-		}
+		equal(t, "status", must(c.Wait(ctx, trigger(chronos.TriggerRequest{}))).Status, chronosclient.StatusSucceeded)
 		must(c.Execution(ctx, trigger(chronos.TriggerRequest{})))
 		trigger(chronos.TriggerRequest{Group: "g", At: time.Now().Add(time.Hour)})
 		equal(t, "canceled", must(c.CancelGroup(ctx, "job", "g")), 1)

@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -68,16 +67,11 @@ func TestEraseJob(t *testing.T) {
 }
 
 // A caller may take ErrNotFound to mean that nothing is left.
-func TestReleaseThatCannotErase(t *testing.T) {
-	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
-		b.fault = func(e *exchange) *http.Response {
-			e.URL.Path = strings.Replace(e.URL.Path, ":erase", ":unknown", 1)
-			return e.deliver()
-		}
-		for _, err := range []error{errOf(c.Erase(r.Ctx, "ann")), c.Delete(r.Ctx, "job", chronosclient.DeleteOptions{Erase: true})} {
-			if !errors.Is(err, chronosclient.ErrInvalid) || errors.Is(err, chronosclient.ErrNotFound) {
-				t.Error(err)
-			}
+func TestEraseAtAWrongURL(t *testing.T) {
+	alone(t, func(r *rig.Node, b *balancer, _ *chronosclient.Client) {
+		c := must(chronosclient.New(chronosclient.Config{URL: "http://workers/api", HTTPClient: &http.Client{Transport: b}}))
+		if _, err := c.Erase(r.Ctx, "ann"); !errors.Is(err, chronosclient.ErrInvalid) || errors.Is(err, chronosclient.ErrNotFound) {
+			t.Error(err)
 		}
 	})
 }

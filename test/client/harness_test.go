@@ -32,7 +32,7 @@ type exchange struct {
 type balancer struct {
 	t       *testing.T
 	maxBody int64
-	// ignoresRequestIDs makes the nodes recognize no repeat, like the previous release.
+	// ignoresRequestIDs makes the nodes recognize no repeat, as if they had forgotten the request.
 	ignoresRequestIDs bool
 	// faultsEachRequest also counts and faults the write by which a new client learns the time. A node refuses that one,
 	// so a fault that is meant for a write with an effect would be wasted on it.

@@ -115,7 +115,7 @@ func TestDeadlinesCostAHealthyServiceLittle(t *testing.T) {
 		extra int // requests
 	}{
 		"direct": {func(e *exchange) *http.Response { return e.deliver() }, 1},
-		"previous release": {func(e *exchange) *http.Response {
+		"ignores deadlines": {func(e *exchange) *http.Response {
 			e.Header.Del("Chronos-Deadline")
 			resp := e.deliver()
 			resp.Header.Del("Chronos-Time")

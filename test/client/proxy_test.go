@@ -12,7 +12,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronosclient"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // proxied is a client behind a proxy, with a name for the job and the group of one case.
@@ -248,7 +247,7 @@ func TestRepeatAfterTheSchedulerHasForgotten(t *testing.T) {
 	})
 }
 
-func TestProxyRepeatsAtThePreviousRelease(t *testing.T) {
+func TestProxyRepeatsAPutThatNoNodeRecognizes(t *testing.T) {
 	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
 		b.ignoresRequestIDs = true
 		p := proxied{r.T, r.Ctx, r.Scheduler, c, "ann", b.repeat}
@@ -262,18 +261,6 @@ func TestProxyRepeatsAtThePreviousRelease(t *testing.T) {
 		p.wantJob("theirs")
 		p.repeat(true, nothing)
 		must(p.putMine(0))
-	})
-}
-
-// Below feature level 6, a node refuses a trigger of a retiring job without asking the state machine.
-func TestRepeatThatItsNodeRefusesIsUncertain(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level5 })
-	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
-		p := proxied{r.T, r.Ctx, r.Scheduler, c, "old", b.repeat}
-		declare := func(id string) { must(r.Declare(r.Ctx, "shop", []chronos.Job{{ID: id, Handler: "absent"}})) }
-		declare(p.name)
-		p.repeat(true, func() { declare("new") })
-		p.wantConflict(errOf(c.Trigger(r.Ctx, p.name, request{})), true)
 	})
 }
 
