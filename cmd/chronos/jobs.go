@@ -71,15 +71,12 @@ status" also count older ones.`,
 				return c.printItems(items, &more)
 			}
 			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
+			found, _ := a.findings(cmd.Context()) // they only add warnings and colors
 			var cluster status
 			if a.programStopped {
 				c.warn("No program is running, so nothing runs until it starts.")
 			} else {
-				cluster = c.warnOfScheduler(cmd.Context(), a)
-			}
-			var found []finding
-			if c.color {
-				found, _ = a.findings(cmd.Context()) // they only choose the colors
+				cluster = c.warnOfScheduler(cmd.Context(), a, found)
 			}
 			err = eachItem(items, func(j job) error {
 				t.add(jobRow(j, cluster, found)...)
@@ -154,13 +151,14 @@ func checkSelector(label string) error {
 
 // warnOfScheduler says what keeps all jobs from running, if anything does. It returns the status of the scheduler,
 // or the zero status if the user may only read jobs.
-func (c *command) warnOfScheduler(ctx context.Context, a *api) (cluster status) {
+func (c *command) warnOfScheduler(ctx context.Context, a *api, found []finding) (cluster status) {
 	if a.get(ctx, "/cluster", &cluster) != nil {
 		return status{}
 	}
 	e := &explanation{command: c}
+	e.keepVerdict(found, cluster.isHinderedBy)
 	e.aboutScheduler(cluster)
-	for _, f := range e.findings {
+	for _, f := range forPerson(slices.Concat(e.verdict, e.findings), false) {
 		c.warn("%s", f.Text)
 	}
 	return cluster

@@ -31,6 +31,16 @@ type pausedGroup struct {
 // isByPerson reports whether the pause is not the program's own, and waits for no repair.
 func (g pausedGroup) isByPerson() bool { return g.PausedBy != "" && g.Failed == "" }
 
+// pauseOf returns the pause of a group, nil if it has none.
+func (a *api) pauseOf(ctx context.Context, jobID, group string) (pause *pausedGroup, _ error) {
+	pauses := a.list(ctx, jobPath(jobID, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
+	err := eachItem(pauses, func(g pausedGroup) error {
+		pause = &g
+		return nil
+	})
+	return pause, err
+}
+
 // pausedGroupsCommand lists the paused groups of a job.
 func (c *command) pausedGroupsCommand() *cobra.Command {
 	var group string
@@ -160,6 +170,11 @@ func (e *explanation) aboutPausedGroups(ctx context.Context, a *api) error {
 
 // aboutPausedGroup says why a group is paused, and what ends that.
 func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGroup) error {
+	if x := g.Failure; x != nil && g.PauseNote != store.EndingNote {
+		if v := e.judgedRun(findings.Blocked, x.ID); v != nil {
+			return e.leavePauseTo(ctx, a, v, *x)
+		}
+	}
 	advice := func(text string) string {
 		if e.programStopped { // the commands need a running program
 			return noAdvice
@@ -209,6 +224,18 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 		return nil
 	}
 	e.addFinding("group-resume", resume, "%s", goOn)
+	return nil
+}
+
+// leavePauseTo leaves a pause by a failure to the server's finding, and adds the steps and the error of the failed run.
+func (e *explanation) leavePauseTo(ctx context.Context, a *api, v *finding, failed run) error {
+	if err := a.get(ctx, "/executions/"+escaped(failed.ID), &failed); err != nil && !isNotFound(err) { // lists omit steps
+		return err
+	}
+	f := finding{Code: "group-failed", Execution: failed.ID, Output: failed.restOfError()}
+	f.setTimeline(failed)
+	e.addDerived(v, f, "redrive")
+	e.addDerived(v, finding{Code: "group-resume"}, "resume")
 	return nil
 }
 

@@ -2,9 +2,6 @@ package main
 
 import (
 	"context"
-	"net/url"
-	"strings"
-	"time"
 )
 
 // A person may follow advice hours after it was printed. So each redrive that the command advises for a job with Expires
@@ -66,43 +63,4 @@ func (r runRepair) advice(opening, target, flags string) string {
 		return afterKeptSteps + "chronos redrive " + r.run.ID + r.job.unexpiredFlag() + " --failed-steps" + flags
 	}
 	return opening + "chronos redrive " + target + r.job.unexpiredFlag() + flags
-}
-
-// adviceOnRecentFailures says what to do about the failures of a job that have ended within recent.
-func (a *api) adviceOnRecentFailures(ctx context.Context, j job) (string, error) {
-	n, err := a.countRecentFailures(ctx, j)
-	if err != nil {
-		return "", err
-	}
-	selection := j.ID + " --all --since 24h"
-	var parts []string
-	if n.keptSteps > 0 { // first, because the plain redrive would take these runs, too
-		parts = append(parts, afterKeptSteps+"chronos redrive "+selection+j.unexpiredFlag()+" --kept-steps --failed-steps --dry-run")
-	}
-	if n.unexpired > n.keptSteps || n.keptSteps+n.expired == 0 {
-		parts = append(parts, afterFix+"chronos redrive "+selection+j.unexpiredFlag()+" --dry-run")
-	}
-	if n.expired > 0 {
-		parts = append(parts, "give up what has expired: chronos dismiss "+selection+" --expired --dry-run")
-	}
-	return strings.Join(parts, "; "), nil
-}
-
-// failureCounts divides open failures by their repairs. keptSteps is a part of unexpired.
-type failureCounts struct{ expired, unexpired, keptSteps int }
-
-func (a *api) countRecentFailures(ctx context.Context, j job) (n failureCounts, err error) {
-	open := url.Values{
-		"job": {j.ID}, "status": unsuccessful, "replaced": {"false"}, "dismissed": {"false"},
-		"ended_from": {timeParam(time.Now().Add(-recent))},
-	}
-	unexpired := with(open, "expired", "false")
-	if n.unexpired, err = a.countSelected(ctx, unexpired); err != nil {
-		return n, err
-	}
-	if n.keptSteps, err = a.countSelected(ctx, with(unexpired, "kept_steps", "true")); err != nil || !j.expires() {
-		return n, err
-	}
-	n.expired, err = a.countSelected(ctx, with(open, "expired", "true"))
-	return n, err
 }

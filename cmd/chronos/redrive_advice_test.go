@@ -45,7 +45,6 @@ func TestOwnAdviceRunsNothingThatHasExpired(t *testing.T) {
 		questions []string // ID stands for the newest code
 	}{
 		"one code":     {codes: 1, questions: []string{"why codes", "why codes --json", "why ID", "why codes --group old0"}},
-		"many codes":   {codes: 3, questions: []string{"why codes", "why codes --json"}},
 		"paused group": {codes: 1, job: chronos.Job{PauseGroupOnFailure: true}, questions: []string{"why codes", "paused-groups codes --group old0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,12 +71,18 @@ func TestOwnAdviceRunsNothingThatHasExpired(t *testing.T) {
 	}
 }
 
-func TestOwnAdviceWhenSomeHaveExpired(t *testing.T) {
-	inLogins(t, chronos.Job{}, func(l *logins) {
+// The finding about a paused job hides the one about its failures.
+func TestOwnAdviceForTheFailuresOfAPausedJob(t *testing.T) {
+	inLogins(t, chronos.Job{PauseAfterFailures: 5}, func(l *logins) {
 		l.failOldAndNew()
-		l.follow(l.withoutFindings().advice("why codes"))
+		const redrive = "redrive codes --all --since 24h --unexpired --dry-run"
+		l.says(exitDone, "why codes", "A failure paused job", "5 failures of the last 24 hours", "chronos "+redrive)
+		l.says(exitDone, redrive, "2 runs are selected", "3 runs are left out, because that work has expired", "chronos dismiss")
+		l.follow(l.advice("why codes"))
 		l.hasSent("new", "new")
-		l.says(exitDone, "status", "Nothing needs attention")
+		l.follow(l.firstChoice("why codes"))
+		l.hasSent("new", "new")
+		l.isRepaired()
 	})
 }
 
@@ -186,21 +191,5 @@ func TestUnexpiredDoesNotStandInForAJob(t *testing.T) {
 	inLogins(t, chronos.Job{}, func(l *logins) {
 		l.failOldAndNew()
 		l.says(exitUsage, "redrive --all --unexpired", "needs a job")
-	})
-}
-
-func TestOwnAdviceRepeatsFailedStepsBeforeThePlainRedrive(t *testing.T) {
-	inPayout(t, chronos.Job{ID: "job"}, func(p *payout) {
-		own := p.withoutFindings()
-		own.says(exitDone, "redrive job --all")
-		time.Sleep(time.Minute)
-		p.calls.Store(0) // so that the next item fails, too
-		own.says(exitDone, "trigger job --group june")
-		time.Sleep(time.Minute)
-		out, _ := own.call("why", "job", "--json")
-		kept := strings.Index(out, "--since 24h --kept-steps --failed-steps")
-		if plain := strings.Index(out, "--since 24h --dry-run"); kept < 0 || plain < kept {
-			own.t.Errorf("the advice is:\n%s", out)
-		}
 	})
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/url"
 )
 
 // A redrive ignores Job.Expires. So the command says what of its selection has expired, and --unexpired leaves that out.
@@ -52,14 +51,10 @@ func (a *api) readUnexpired(ctx context.Context, id string) (x run, err error) {
 }
 
 // hasPausedItsGroup reports whether a run's group is known to wait for the repair of that run.
-func (a *api) hasPausedItsGroup(ctx context.Context, x run) (hasPaused bool) {
+func (a *api) hasPausedItsGroup(ctx context.Context, x run) bool {
 	if x.Group == "" {
 		return false
 	}
-	pauses := a.list(ctx, jobPath(x.Job, ":paused-groups"), url.Values{"group": {x.Group}}, 1, new(bool))
-	err := eachItem(pauses, func(g pausedGroup) error {
-		hasPaused = g.Failure != nil && g.Failure.ID == x.ID
-		return nil
-	})
-	return err == nil && hasPaused
+	pause, _ := a.pauseOf(ctx, x.Job, x.Group)
+	return pause != nil && pause.Failure != nil && pause.Failure.ID == x.ID
 }

@@ -16,9 +16,11 @@ type subject struct {
 	Execution string `json:"execution,omitempty"`
 }
 
+const noProgramCode findings.Code = "stopped"
+
 // noProgram is the first finding about a directory.
 var noProgram = finding{
-	Code: "stopped", Severity: string(findings.Critical), Text: "No program is running with this directory, so no job runs.", Do: "start the program",
+	Code: string(noProgramCode), Severity: string(findings.Critical), Text: "No program is running with this directory, so no job runs.", Do: "start the program",
 }
 
 // storedTroubles are the findings that hold for a directory. The others describe its copy, which has another disk, no

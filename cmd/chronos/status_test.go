@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -48,30 +47,12 @@ func TestJobsSaysThatFailuresWereCut(t *testing.T) {
 	})
 }
 
-func TestWhyNamesShortages(t *testing.T) {
-	for hasUnfinished, want := range map[bool]int{false: 1, true: 2} {
+func TestWhyNamesAShortageOfMemory(t *testing.T) {
+	for hasUnfinished, want := range map[bool]int{false: 0, true: 1} {
 		e := &explanation{}
-		e.aboutShortages(status{Ready: true, DiskFull: true, ShortOfMemory: 1}, hasUnfinished)
+		e.aboutMemory(status{ShortOfMemory: 1}, hasUnfinished)
 		if len(e.findings) != want {
 			t.Errorf("with unfinished runs: %v; %+v", hasUnfinished, e.findings)
-		}
-	}
-}
-
-// The followers are healthy, and a recovery would make a second cluster.
-func TestStatusBlamesTheBlockedPort(t *testing.T) {
-	for _, leader := range []string{"a", ""} {
-		s := status{
-			Node: "a", Clustered: true, Leader: leader, Ready: true, Running: true,
-			Members:  []member{{Node: "a", Capacity: 1}, {Node: "b", Expired: true}, {Node: "c", Held: true}},
-			Warnings: []warning{{Kind: chronos.WarningUnreachable, Problem: "node a is blocked", Advice: "open its port"}},
-		}
-		e := &explanation{}
-		e.aboutScheduler(s)
-		for _, f := range e.findings {
-			if !strings.HasPrefix(f.Do, "open ") {
-				t.Errorf("with the leader %q: %+v", leader, f)
-			}
 		}
 	}
 }

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronos-go/chronos/chronosclient"
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // completionTimeout limits how long the shell waits for the IDs of jobs.
@@ -182,9 +184,11 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 		return // it is only a hint, and the wait reports a lost connection
 	}
 	e := &explanation{command: c, job: j, isOfOneRun: true}
+	verdict, _ := a.verdictOn(ctx, j, s) // the rest helps without it
+	e.keepVerdict(verdict, func(f finding) bool { return s.isHinderedBy(f) || f.Code == string(findings.Trouble) })
 	e.aboutScheduler(s)
 	e.aboutUnfinished(x)
-	for _, f := range e.findings {
+	for _, f := range forPerson(slices.Concat(e.verdict, e.findings), false) {
 		if f.Do != "" {
 			f.Text += " To do: " + f.Do + "."
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // finding is one sentence of an answer to "why does it not run?", or to "what needs attention?".
@@ -31,8 +31,10 @@ type finding struct {
 	Since    time.Time `json:"since,omitzero"`
 	Error    string    `json:"error,omitempty"`
 
-	failure  string    // describes a failed run of a server's finding, in place of Error
-	attempts []attempt // of the run, shown among its steps
+	failure   string    // describes a failed run of a server's finding, in place of Error
+	evidence  []finding // of a server's finding: the steps and outputs of its runs
+	attempts  []attempt // of the run, shown among its steps
+	isDerived bool      // it restates a server's finding under the command's code, so only --json has it
 }
 
 // whyCommand explains what a job does.
@@ -86,39 +88,12 @@ use "chronos runs --verbose".`,
 					Findings []finding `json:"findings"`
 				}{jobID, group, found})
 			}
-			return c.printFindings(markUrgency(withoutRepeats(found, group == "" && !isExecution(args[0]))))
+			return c.printFindings(markUrgency(forPerson(found, group == "" && !isExecution(args[0]))))
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only about this `GROUP`, such as a customer")
 	cmd.Flags().BoolVar(&allJobs, "all-jobs", false, "with --group, in place of a job: what the group has in each job")
 	return cmd
-}
-
-// printFindings prints each finding with its details and its advice.
-func (c *command) printFindings(found []finding) error {
-	for _, f := range found {
-		if err := c.paragraph(f.Text, ""); err != nil {
-			return err
-		}
-		if f.failure != "" {
-			if err := c.paragraph(f.failure, "  "); err != nil {
-				return err
-			}
-		}
-		details := c.timelineLines(f.Steps, f.attempts)
-		if f.Error != "" {
-			details = append(details, "error: "+escapeUnprintable(firstLine(f.Error)))
-		}
-		if err := c.printBelow(append(details, f.Output...)); err != nil {
-			return err
-		}
-		for _, advice := range alternatives(f.Do) {
-			if err := c.printAdvice(advice); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // explain answers "chronos why". It fetches the status of the scheduler, the job and its recent
@@ -150,6 +125,9 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 		return nil, err
 	}
 	e := &explanation{command: c, job: j, programStopped: a.programStopped}
+	if e.verdict, err = a.verdictOn(ctx, j, cluster); err != nil {
+		return nil, err
+	}
 	e.aboutScheduler(cluster)
 	e.aboutSchedule(len(unfinished)+len(failed)+len(late.runs)+j.State.Triggers+j.State.Unrepaired+j.State.PausedGroups == 0)
 	e.aboutPause()
@@ -165,7 +143,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 		}
 	}
 	e.aboutBacklog(len(unfinished))
-	e.aboutShortages(cluster, len(unfinished) > 0)
+	e.aboutMemory(cluster, len(unfinished) > 0)
 	e.aboutHandler(cluster)
 	e.aboutLast(newest)
 	e.aboutLateItems(late)
@@ -175,15 +153,12 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err := e.aboutAfterFailure(ctx, a); err != nil {
 		return nil, err
 	}
-	if state := j.State; state.Overdue {
+	if state := j.State; state.Overdue && !e.isJudged(findings.Overdue) { // the server leaves out an effect of another finding
 		e.addFinding("overdue", noAdvice, "It is overdue: it had to succeed by %s.", c.formatTime(state.SucceedBy))
 	}
 	e.aboutAlarmLabel()
-	if err := e.addVerdict(ctx, a, nil); err != nil {
-		return nil, err
-	}
 	e.aboutNext(len(unfinished)+len(failed)+j.State.Unrepaired > 0 || j.State.Overdue)
-	return e.findings, nil
+	return slices.Concat(e.verdict, e.findings), nil
 }
 
 // explainRun returns the findings about a single run, such as one customer's among thousands that sleep.
@@ -197,12 +172,18 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		return nil, err
 	}
 	e := &explanation{command: c, isOfOneRun: true, programStopped: a.programStopped}
-	if x.Final { // its job may be gone
-		e.job.ID = x.Job
-	} else {
+	e.job.ID = x.Job
+	if !x.Final { // the job of an ended run may be gone
 		if err := a.get(ctx, jobPath(x.Job, ""), &e.job); err != nil {
 			return nil, err
 		}
+	}
+	verdict, err := a.verdictOn(ctx, e.job, cluster)
+	if err != nil {
+		return nil, err
+	}
+	e.keepVerdict(verdict, func(f finding) bool { return f.concernsRun(x) })
+	if !x.Final {
 		e.aboutScheduler(cluster)
 		e.aboutPause()
 	}
@@ -221,8 +202,7 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 	if err := e.aboutAfterFailure(ctx, a); err != nil {
 		return nil, err
 	}
-	err := e.addVerdict(ctx, a, func(f finding) bool { return f.concernsRun(x) })
-	return e.findings, err
+	return slices.Concat(e.findings, e.verdict), nil // the server's advice is for the whole job
 }
 
 // aboutRun says where a run stands. The run must have been read by its ID.
@@ -291,11 +271,12 @@ func (a *api) runs(ctx context.Context, query url.Values, limit int) (out []run,
 type explanation struct {
 	command        *command
 	job            job
-	group          string // set if the question is about one group
-	isOfOneRun     bool   // the question is about one run, so advice must not change others
-	programStopped bool   // no program is running
-	blocked        bool   // something keeps the job from running
-	findings       []finding
+	group          string    // set if the question is about one group
+	isOfOneRun     bool      // the question is about one run, so advice must not change others
+	programStopped bool      // no program is running
+	blocked        bool      // something keeps the job from running
+	verdict        []finding // the server's findings that bear on the question
+	findings       []finding // the command's own
 }
 
 // noAdvice is the advice of a finding that asks nothing of the user.
@@ -311,41 +292,6 @@ func (e *explanation) addFinding(code, advice, format string, args ...any) {
 func (e *explanation) addBlocker(code, advice, format string, args ...any) {
 	e.blocked = true
 	e.addFinding(code, advice, format, args...)
-}
-
-// aboutScheduler adds findings about problems of the scheduler that keep the job from running, such
-// as a stopped program, a missing leader or a full disk.
-func (e *explanation) aboutScheduler(s status) {
-	switch {
-	case e.programStopped:
-		e.addBlocker(noProgram.Code, noProgram.Do, "%s", noProgram.Text)
-	case s.Error != "":
-		e.addBlocker("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
-	case s.Clustered && s.Leader == "" && s.hasBlockedPort():
-		e.addBlocker("no-leader", "open the cluster port that is blocked", "Node %s knows no leader.", s.Node)
-	case s.Clustered && s.Leader == "":
-		e.addBlocker("no-leader", "start the missing nodes; if they are gone for good, keep this one running and run: chronos recover", "Node %s knows no leader. Jobs run only where a majority of the nodes reach each other.", s.Node)
-	case s.Clustered && !s.Ready && !s.DiskFull:
-		e.addFinding("not-ready", "ask another node", "Node %s is out of touch with the cluster, so its answers may be old.", s.Node)
-	case !s.runsJobs():
-		e.addBlocker("not-running", "look for the error that Run returned", "The program is up, but runs no jobs: it has not called Run, or Run has ended.")
-	}
-	if s.DiskFull && !s.Ready { // a ready node refuses only new work, and has a warning about that
-		e.addBlocker("disk-full", "free space; jobs continue by themselves", "The disk of node %s is full, so it records no runs.", s.Node)
-	}
-	if why := s.Trouble[e.job.ID]; why != "" { // it cannot be scheduled, or is retiring and cannot finish
-		e.addBlocker("trouble", noAdvice, "The job cannot go on: %s", sentence(why))
-	}
-}
-
-// aboutShortages adds findings if the job's runs may wait for memory, or new ones are refused.
-func (e *explanation) aboutShortages(s status, hasUnfinished bool) {
-	if hasUnfinished {
-		e.aboutMemory(s)
-	}
-	if s.DiskFull && s.Ready {
-		e.addFinding("no-room", "chronos status", "New work is refused, because the state has filled its share of the disk.")
-	}
 }
 
 // aboutSchedule adds findings for "chronos why" if the job does not become due. It may be
@@ -500,9 +446,9 @@ var notRunReasons = map[string]string{
 	"deleted": "the job was deleted", "depth": "too many jobs followed each other", "max_runs": "earlier schedules had used up MaxRuns",
 }
 
-// aboutHandler says that no node could run the job, unless a waiting run has shown that.
+// aboutHandler says that no node could run the job, unless the server or a waiting run has shown that.
 func (e *explanation) aboutHandler(s status) {
-	said := slices.ContainsFunc(e.findings, func(f finding) bool { return f.Code == "nobody" })
+	said := e.isJudged(findings.Nobody) || slices.ContainsFunc(e.findings, hasCode(findings.Nobody))
 	if lacking := s.lacks(e.job); lacking != "" && !said {
 		e.addBlocker("nobody", "start a program that has it", "No running node has %s.", lacking)
 	}
@@ -554,7 +500,7 @@ func (e *explanation) aboutNext(hasUnfinishedOrFailed bool) {
 		return
 	}
 	opening := "It"
-	if !e.blocked && !hasUnfinishedOrFailed {
+	if !e.blocked && len(e.verdict) == 0 && !hasUnfinishedOrFailed {
 		opening = "Nothing keeps it from running: it"
 	}
 	e.addFinding("next", noAdvice, "%s is due next at %s, %s.", opening, e.command.formatTime(state.NextDue), fromNow(state.NextDue))
@@ -567,15 +513,4 @@ func sentence(s string) string {
 		return s
 	}
 	return s + "."
-}
-
-func (e *explanation) aboutMemory(s status) {
-	if s.ShortOfMemory > 0 {
-		e.addFinding("memory", "wait, or raise Options.PayloadMemory", "Node %s has no memory for more payloads of %s.", s.Node, plural(s.ShortOfMemory, "job"))
-	}
-}
-
-// hasBlockedPort reports whether a node that is alive cannot be reached. Other nodes then seem to be down.
-func (s status) hasBlockedPort() bool {
-	return slices.ContainsFunc(s.Warnings, func(w warning) bool { return w.Kind == chronos.WarningUnreachable })
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // aboutFailures adds the findings about failed runs. failed are those whose work no later run has done.
@@ -17,7 +19,7 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run) e
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return err
 		}
-		e.aboutFailure(runRepair{execution, e.job})
+		e.aboutFailure(execution)
 	}
 	if n := e.job.State.Unrepaired; n > 1 || (n == 1 && len(failed) == 0) {
 		if err := e.aboutUnrepaired(ctx, a); err != nil {
@@ -30,28 +32,38 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run) e
 	return nil
 }
 
-// aboutFailure adds a finding with the error of a failed run, and the command that repeats it.
-func (e *explanation) aboutFailure(repair runRepair) {
-	failed := repair.run
+// aboutFailure adds a finding about the job's newest failed run, which must have been read by its ID.
+func (e *explanation) aboutFailure(failed run) {
+	f := e.describeFailure(failed)
+	if v := e.judged(func(v finding) bool { return v.Code == string(findings.Failing) || v.Execution == failed.ID }); v != nil {
+		e.leaveFailureTo(v, f)
+		return
+	}
+	hasAdviceForAll := e.job.State.Unrepaired > 1 && (failed.HasPayload || failed.Group != "") // from aboutUnrepaired
+	if !e.programStopped && !hasAdviceForAll {
+		f.Do = runRepair{failed, e.job}.advice(afterFix, e.job.ID, " --wait")
+	}
+	e.findings = append(e.findings, f)
+}
+
+// describeFailure returns a finding without advice that has the error, the output and the time line of a failed run.
+func (e *explanation) describeFailure(failed run) finding {
 	text := fmt.Sprintf("The %s %s", e.command.subjectOf(failed), failureVerb(failed))
-	if n := e.job.State.Failures; n > 1 {
+	if n := e.job.State.Failures; n > 1 && e.group == "" {
 		text += fmt.Sprintf(", %d in a row", n)
 	}
 	if failed.Error != "" {
 		text += ": " + firstLine(failed.Error)
 	}
-	advice := repair.advice(afterFix, e.job.ID, " --wait")
-	switch {
-	case e.programStopped:
-		advice = noAdvice // both commands need a running program
-	case e.job.State.Unrepaired > 1 && (failed.HasPayload || failed.Group != ""):
-		advice = noAdvice // aboutUnrepaired has one for all
-	}
-	e.addFinding("failed", advice, "%s%s", sentence(text), expiryNote(failed))
-	added := &e.findings[len(e.findings)-1]
-	added.Execution = failed.ID
-	added.Output = failed.lastLines()
-	added.setTimeline(failed)
+	f := finding{Code: "failed", Text: sentence(text) + expiryNote(failed), Execution: failed.ID, Output: failed.lastLines()}
+	f.setTimeline(failed)
+	return f
+}
+
+// leaveFailureTo shows a failed run below the server's finding, which has the repair.
+func (e *explanation) leaveFailureTo(v *finding, failure finding) {
+	v.failure = failure.Text
+	e.addDerived(v, failure, "redrive")
 }
 
 // failureVerb says how a run has failed, such as "timed out".
@@ -66,11 +78,13 @@ func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	if err != nil {
 		return err
 	}
+	if v := e.judged(hasCode(findings.Failing)); v != nil {
+		e.addDerived(v, finding{Code: "unrepaired", Output: causes}, "redrive")
+		return nil
+	}
 	advice := noAdvice
-	if !e.programStopped {
-		if advice, err = a.adviceOnRecentFailures(ctx, e.job); err != nil {
-			return err
-		}
+	if !e.programStopped { // the dry run says what has expired
+		advice = afterFix + "chronos redrive " + e.job.ID + " --all --since 24h" + e.job.unexpiredFlag() + " --dry-run"
 	}
 	verb := "are"
 	if e.job.State.Unrepaired == 1 {
@@ -93,6 +107,10 @@ func (e *explanation) aboutEarlierFailures(older []run) {
 		}
 	}
 	if n == 0 {
+		return
+	}
+	if v := e.judged(hasCode(findings.Failing)); v != nil {
+		e.addDerived(v, finding{Code: "failed-before"}, "redrive")
 		return
 	}
 	triggers := plural(n, "trigger")

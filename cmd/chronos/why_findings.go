@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -9,19 +10,21 @@ import (
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
-// The server decides what needs attention. "chronos why" shows that verdict first, and its own sentences add the state.
+// The server decides what needs attention. "chronos why" reads that verdict first, and its own sentences add the state.
+// It judges by itself only where the verdict has no finding: before a threshold is reached, or if one finding stands for
+// many groups or hides its effects.
 
-// findingsOfJob returns the server's findings about a job and its kind.
-func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ error) {
+// verdictOn returns the server's findings about a job, its kind, and the scheduler that runs it.
+func (a *api) verdictOn(ctx context.Context, j job, s status) (found []finding, _ error) {
 	all, err := a.findings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	hasCode := map[string]bool{}
+	isFound := map[string]bool{}
 	for _, f := range all {
-		if f.Subject.Job == j.ID || f.isAboutKindOf(j) {
+		if f.Subject.Job == j.ID || f.isAboutKindOf(j) || s.isHinderedBy(f) {
 			found = append(found, f)
-			hasCode[f.Code] = true
+			isFound[f.Code] = true
 		}
 	}
 	if len(found) == len(all) {
@@ -33,39 +36,49 @@ func (a *api) findingsOfJob(ctx context.Context, j job) (found []finding, _ erro
 		return nil, err
 	}
 	for _, f := range alone {
-		if f.Subject.Job == j.ID && !hasCode[f.Code] {
+		if f.Subject.Job == j.ID && !isFound[f.Code] {
 			found = append(found, f)
 		}
 	}
 	return slices.Concat(splitList(found)), nil
 }
 
-// markUrgency says in their texts which findings are alarms, and which are on the list.
-func markUrgency(found []finding) []finding {
-	for i, f := range found {
-		switch {
-		case f.OnList:
-			found[i].Text = "On the list: " + f.Text
-		case f.Severity == string(findings.Critical) && f.Code != noProgram.Code:
-			found[i].Text = "Alarm: " + f.Text
-		}
-	}
-	return found
+// keepVerdict makes the findings that bear on the question its verdict.
+func (e *explanation) keepVerdict(found []finding, applies func(finding) bool) {
+	e.verdict = slices.DeleteFunc(slices.Clone(found), func(f finding) bool { return !applies(f) })
 }
 
-// addVerdict puts the server's findings about the job first, or after those about one run. Unless applies is nil, it selects among them.
-func (e *explanation) addVerdict(ctx context.Context, a *api, applies func(finding) bool) error {
-	verdict, err := a.findingsOfJob(ctx, e.job)
-	if applies != nil {
-		verdict = slices.DeleteFunc(verdict, func(f finding) bool { return !applies(f) })
+// judged returns the most urgent finding of the verdict that meets a condition, nil if there is none.
+func (e *explanation) judged(condition func(finding) bool) *finding {
+	if at := slices.IndexFunc(e.verdict, condition); at >= 0 {
+		return &e.verdict[at]
 	}
-	e.blocked = e.blocked || len(verdict) > 0
-	if e.isOfOneRun { // the server's advice is for the whole job
-		e.findings = append(e.findings, verdict...)
-	} else {
-		e.findings = append(verdict, e.findings...)
-	}
-	return err
+	return nil
+}
+
+func (e *explanation) isJudged(codes ...findings.Code) bool {
+	return e.judged(hasCode(codes...)) != nil
+}
+
+// judgedRun returns the finding with a code that names a run, nil if there is none.
+func (e *explanation) judgedRun(code findings.Code, id string) *finding {
+	return e.judged(func(f finding) bool { return f.Code == string(code) && f.Execution == id })
+}
+
+func hasCode(codes ...findings.Code) func(finding) bool {
+	return func(f finding) bool { return slices.Contains(codes, findings.Code(f.Code)) }
+}
+
+// addDerived leaves a judgment to v, a finding of the verdict. A person sees the steps and the output of f below v.
+// Scripts look for the code of f, so --json has f, with the part of v's repair that has a command such as "redrive".
+func (e *explanation) addDerived(v *finding, f finding, command string) {
+	v.evidence = append(v.evidence, f)
+	repairs := alternatives(v.Do)
+	at := slices.IndexFunc(repairs, func(repair string) bool { return strings.Contains(repair, "chronos "+command+" ") })
+	f.Do = repairs[max(at, 0)]
+	f.Text = cmp.Or(f.Text, v.Text)
+	f.isDerived = true
+	e.findings = append(e.findings, f)
 }
 
 // concernsRun reports whether a finding about a job bears on one of its runs.
@@ -98,88 +111,19 @@ func (g groupState) isConcerned(f finding) bool {
 	case f.Subject.Group == g.name, f.Subject.Group == "" && !slices.Contains(ofSomeGroups, code):
 		return true
 	case code == findings.GroupsPaused:
-		return f.Subject.Group == "" && g.isPausedByPerson
+		return f.Subject.Group == "" && g.pause != nil && g.pause.isByPerson()
 	case code == findings.Dropped: // the newest runs may be skipped on purpose
 		return slices.ContainsFunc(g.owed, f.concernsRun)
 	}
 	return slices.ContainsFunc(slices.Concat(g.newest, g.unfinished, g.failed, g.owed), f.concernsRun)
 }
 
-// narrowRepairs keeps the bulk commands of the server's findings from touching other groups.
-func (e *explanation) narrowRepairs(group string) {
-	for i, f := range e.findings {
-		all := " " + e.job.ID + " --all"
-		if f.Severity != "" && strings.Contains(f.Do, all) && !strings.Contains(f.Do, " --group ") {
-			e.findings[i].Do = "for this group alone, " + strings.ReplaceAll(f.Do, all, all+" --group "+findings.ShellWord(group))
+// narrowRepairs keeps the bulk commands of the verdict from touching other groups.
+func (e *explanation) narrowRepairs() {
+	all := " " + e.job.ID + " --all"
+	for i, f := range e.verdict {
+		if strings.Contains(f.Do, all) && !strings.Contains(f.Do, " --group ") {
+			e.verdict[i].Do = "for this group alone, " + strings.ReplaceAll(f.Do, all, all+" --group "+findings.ShellWord(e.group))
 		}
 	}
-}
-
-// repeats reports whether a sentence of the command says the same as a finding of the server.
-func (f finding) repeats(verdict finding, ofWholeJob bool) bool {
-	countsFailures := ofWholeJob && verdict.Code == string(findings.Failing)
-	switch f.Code {
-	case "unrepaired", "failed-before":
-		return countsFailures
-	case "failed":
-		return countsFailures || f.Execution == verdict.Execution
-	case "group-failed", "blocked":
-		return f.Execution != "" && f.Execution == verdict.Execution
-	case "group-resume", "blocked-cancel":
-		return verdict.advises(f.Do)
-	case "overdue", "trouble":
-		return f.Code == verdict.Code
-	}
-	return false
-}
-
-// advises reports whether a finding has the command at the end of some advice.
-func (f finding) advises(advice string) bool {
-	_, command, found := strings.Cut(advice, "chronos ")
-	return found && strings.Contains(f.Do+";", "chronos "+command+";")
-}
-
-// withoutRepeats prepares findings for a person, who wants each failure and command once. Programs get all codes.
-func withoutRepeats(found []finding, ofWholeJob bool) []finding {
-	var verdict, own []finding
-	for _, f := range found {
-		if f.Severity != "" {
-			verdict = append(verdict, f)
-			continue
-		}
-		hasSameError := func(other finding) bool { return other.Code == "retry" && slices.Equal(other.Output, f.Output) }
-		if f.Code == "blocked" && slices.ContainsFunc(found, hasSameError) {
-			f.Output = nil
-		}
-		same := slices.IndexFunc(verdict, func(v finding) bool { return f.repeats(v, ofWholeJob) })
-		if slices.ContainsFunc(verdict, func(v finding) bool { return v.advises(f.Do) }) {
-			f.Do = noAdvice
-		}
-		if same < 0 {
-			own = append(own, f)
-			continue
-		}
-		v := &verdict[same]
-		v.Output = append(v.Output, f.Output...)
-		if f.Code == "failed" || v.failure == "" && len(v.Steps) == 0 { // one time line must not mix two runs
-			v.Steps = f.Steps
-			v.attempts = f.attempts
-		}
-		if f.Code == "failed" {
-			v.failure = f.Text
-		}
-		if !ofWholeJob && f.Do != noAdvice {
-			v.Do += "; for this run alone, " + f.Do
-		}
-	}
-	for i, v := range verdict {
-		hasError := func(text string) bool { return strings.Contains(text, firstLine(v.Error)) }
-		if ofWholeJob && v.Do == "chronos why "+v.Subject.Job { // the user has just done that
-			verdict[i].Do = noAdvice
-		}
-		if hasError(v.failure) || slices.ContainsFunc(v.Output, hasError) || slices.ContainsFunc(own, func(f finding) bool { return hasError(f.Text) }) {
-			verdict[i].Error = ""
-		}
-	}
-	return append(verdict, own...)
 }

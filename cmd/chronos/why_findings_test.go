@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -36,6 +37,72 @@ func TestWhyPrintsAFailureOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+// adviceByCode returns the advice that "chronos why --json" has for each code.
+func (w *terminal) adviceByCode(subject string) map[string]string {
+	w.t.Helper()
+	var answer struct{ Findings []finding }
+	if err := json.Unmarshal([]byte(w.want(exitDone, strings.Fields("why --json "+subject)...)), &answer); err != nil {
+		w.t.Fatal(err)
+	}
+	advice := map[string]string{}
+	for _, f := range answer.Findings {
+		if f.Severity == "" {
+			advice[f.Code] = f.Do
+		}
+		if f.Text == "" {
+			w.t.Errorf("why %s: %s has no text", subject, f.Code)
+		}
+	}
+	return advice
+}
+
+// wantDerived checks that some codes have one command each, and that a person reads it once.
+func (w *terminal) wantDerived(subject string, commands map[string]string) {
+	w.t.Helper()
+	advice := w.adviceByCode(subject)
+	text := w.want(exitDone, strings.Fields("why "+subject)...)
+	for code, command := range commands {
+		if !strings.HasSuffix(advice[code], command) || strings.Count(text, command+"\n") != 1 {
+			w.t.Errorf("why %s: %s has the advice %q, want %q. The text is:\n%s", subject, code, advice[code], command, text)
+		}
+	}
+}
+
+func TestScriptsFindTheCodesThatAFindingCovers(t *testing.T) {
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		b.book(chronos.TriggerRequest{Group: "ann"}, "one")
+		time.Sleep(25 * time.Hour)
+		b.book(chronos.TriggerRequest{Group: "bob"}, "two", "three")
+		const redrive = "chronos redrive book --all"
+		b.wantDerived("book", map[string]string{"failed": redrive, "unrepaired": redrive, "failed-before": redrive})
+		b.says(exitDone, "why book", "2 like: the bank is down", "!It counts as failing", "!failed before")
+	})
+	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
+		id := b.book(chronos.TriggerRequest{Group: "ann"}, "one", "two")
+		for _, subject := range []string{"book", "book --group ann"} {
+			b.wantDerived(subject, map[string]string{"group-failed": "chronos redrive " + id, "group-resume": "chronos resume book --group ann"})
+		}
+	})
+	inShop(t, nil, func(s *shop) {
+		behind := s.r.MustTrigger("bookings", chronos.TriggerRequest{Group: "hotel-17"}).ID
+		for _, subject := range []string{"bookings", "bookings --group hotel-17", behind} {
+			s.wantDerived(subject, map[string]string{"blocked": "chronos retry " + s.poisoned, "blocked-cancel": "chronos cancel " + s.poisoned})
+			s.says(exitDone, "why "+subject, "!Or let them")
+		}
+	})
+}
+
+// One finding stands for all groups that have failed alike, and names only one.
+func TestWhyOfAGroupThatSharesAFinding(t *testing.T) {
+	inBank(t, chronos.Job{PauseGroupOnFailure: true}, func(_ *testing.T, b *bank) {
+		var last string
+		for n := range 8 {
+			last = b.book(chronos.TriggerRequest{Group: fmt.Sprint(n)}, "one")
+		}
+		b.says(exitDone, "why book --group 7", "chronos redrive "+last, "chronos resume book --group 7", "!--group 0")
+	})
 }
 
 func TestWhyOfJobsThatShareAFinding(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // queueAgeMax is how long a due run may wait before its line counts as stuck.
@@ -58,13 +60,15 @@ func (e *explanation) aboutLine(ctx context.Context, a *api, l line) error {
 		where = fmt.Sprintf("group %q of %s", l.Group, l.Job)
 	}
 	text := fmt.Sprintf("In %s, %s waiting, the oldest for %s", where, runsAre(count{N: l.Backlog}), shortDuration(time.Since(l.Since)))
+	if e.leaveLineToVerdict(l) {
+		return nil
+	}
 	x := l.Blocker
 	if x == nil {
 		e.addFinding("group-behind", "chronos why "+l.Job, "%s.", text)
 		return nil
 	}
-	said := slices.IndexFunc(e.findings, func(f finding) bool { return f.Code == "group-failed" && f.Execution == x.ID })
-	if said >= 0 {
+	if said := e.pauseBy(x.ID); said >= 0 {
 		e.findings[said].Text += fmt.Sprintf(" Until then, %s waiting.", runsAre(count{N: l.Backlog}))
 		return nil
 	}
@@ -97,6 +101,41 @@ func (e *explanation) aboutLine(ctx context.Context, a *api, l line) error {
 		e.findings[at].Output = x.restOfError()
 	}
 	return nil
+}
+
+// pauseBy returns the index of the finding about the pause that a run's failure has caused, -1 if there is none.
+func (e *explanation) pauseBy(id string) int {
+	return slices.IndexFunc(e.findings, func(f finding) bool { return f.Code == "group-failed" && f.Execution == id })
+}
+
+// leaveLineToVerdict reports whether the verdict explains a line, and then adds the command's codes for it.
+func (e *explanation) leaveLineToVerdict(l line) bool {
+	var v *finding
+	switch x := l.Blocker; {
+	case x == nil:
+		return e.judged(l.isBehindIn) != nil
+	case e.pauseBy(x.ID) >= 0:
+	case l.hasFailed():
+		if v = e.judgedRun(findings.Blocked, x.ID); v != nil {
+			e.addDerived(v, finding{Code: "blocked", Execution: x.ID, Output: x.restOfError()}, "redrive")
+			e.addDerived(v, finding{Code: "group-resume"}, "resume")
+		}
+	case l.isPoisoned():
+		if v = e.judged(func(f finding) bool { return f.advises("chronos cancel " + x.ID) }); v != nil {
+			e.addDerived(v, finding{Code: "blocked", Execution: x.ID, Output: x.restOfError()}, "retry")
+			e.addDerived(v, finding{Code: "blocked-cancel"}, "cancel")
+		}
+	default:
+		if v = e.judged(l.isBehindIn); v != nil {
+			e.addDerived(v, finding{Code: "group-behind", Execution: x.ID}, "why")
+		}
+	}
+	return v != nil
+}
+
+// isBehindIn reports whether a finding says that the line is behind.
+func (l line) isBehindIn(f finding) bool {
+	return f.Code == string(findings.GroupBehind) && f.Subject.Job == l.Job && f.Subject.Group == l.Group
 }
 
 // aboutFailedBlocker adds the findings about a line whose group a failure has paused. waiting describes the line.

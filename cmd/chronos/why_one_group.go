@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/url"
 	"slices"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // explainGroup is explain for one group of a job, such as a customer. It leaves out the troubles of other groups.
@@ -20,19 +22,20 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 	if err != nil {
 		return nil, err
 	}
+	verdict, err := a.verdictOn(ctx, e.job, cluster)
+	if err != nil {
+		return nil, err
+	}
+	e.keepVerdict(verdict, g.isConcerned)
+	e.narrowRepairs()
 	e.aboutScheduler(cluster)
 	if e.job.State.Retiring {
 		e.aboutSchedule(false)
 	}
 	e.aboutScheduleOfGroup(g)
 	e.aboutPause()
-	if e.job.State.PausedGroups > 0 {
-		pauses := a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
-		err := eachItem(pauses, func(p pausedGroup) error {
-			g.isPausedByPerson = p.isByPerson()
-			return e.aboutPausedGroup(ctx, a, p)
-		})
-		if err != nil {
+	if g.pause != nil {
+		if err := e.aboutPausedGroup(ctx, a, *g.pause); err != nil {
 			return nil, err
 		}
 	}
@@ -44,7 +47,7 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 			return nil, err
 		}
 	}
-	e.aboutShortages(cluster, len(g.unfinished) > 0)
+	e.aboutMemory(cluster, len(g.unfinished) > 0)
 	e.aboutHandler(cluster)
 	e.aboutLast(g.newest)
 	e.aboutLateItems(g.late)
@@ -55,32 +58,33 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 		return nil, err
 	}
 	e.aboutAlarmLabel()
-	if err := e.addVerdict(ctx, a, g.isConcerned); err != nil {
-		return nil, err
-	}
-	e.narrowRepairs(g.name)
 	if g.schedule != nil {
 		e.job = job{ID: id} // the job's own due times say nothing about the group
 		e.job.State.NextDue = g.schedule.NextDue
 		e.aboutNext(len(g.unfinished)+len(g.failed) > 0)
 	}
-	return e.findings, nil
+	return slices.Concat(e.verdict, e.findings), nil
 }
 
 // groupState is what "chronos why" reads about one group.
 type groupState struct {
 	name                       string
 	schedule                   *groupSchedule // nil if it has none
+	pause                      *pausedGroup   // nil if it has none
 	newest, unfinished, failed []run
 	owed                       []run // the newest that a finding counts
 	late                       lateItems
-	isPausedByPerson           bool
 }
 
 func (a *api) readGroup(ctx context.Context, j job, group string) (g groupState, err error) {
 	g.name = group
 	if j.State.Schedules > 0 { // without sync, which needs a leader
 		if err := a.get(ctx, schedulePath(j.ID, group), &g.schedule); err != nil && !isNotFound(err) {
+			return g, err
+		}
+	}
+	if j.State.PausedGroups > 0 {
+		if g.pause, err = a.pauseOf(ctx, j.ID, group); err != nil {
 			return g, err
 		}
 	}
@@ -140,7 +144,9 @@ func (e *explanation) aboutFailuresOfGroup(ctx context.Context, a *api, g groupS
 		if err := a.get(ctx, "/executions/"+escaped(id), &x); err != nil {
 			return err
 		}
-		if err := e.aboutRun(ctx, a, x); err != nil {
+		if v := e.judgedRun(findings.Failing, id); v != nil {
+			e.leaveFailureTo(v, e.describeFailure(x))
+		} else if err := e.aboutRun(ctx, a, x); err != nil {
 			return err
 		}
 	}
