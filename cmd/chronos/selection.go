@@ -318,3 +318,13 @@ func (a *api) errorLines(ctx context.Context, query url.Values) (lines []string,
 	}
 	return lines, nil
 }
+
+// runs returns the newest runs that a query selects.
+func (a *api) runs(ctx context.Context, query url.Values, limit int) (out []run, err error) {
+	more := false
+	err = eachItem(a.list(ctx, "/executions", query, limit, &more), func(x run) error {
+		out = append(out, x)
+		return nil
+	})
+	return out, err
+}
