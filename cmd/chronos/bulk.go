@@ -66,6 +66,51 @@ func (b *bulk) connect(ctx context.Context, c *command) (*api, error) {
 	return a, err
 }
 
+// A runChange is what cancel, dismiss, redrive or retry does once it has the API.
+type runChange struct {
+	one func(ctx context.Context, a *api, id string) error
+	all func(ctx context.Context, a *api, f *bulk, query url.Values) error // also makes the dry run of --all
+
+	// purposeOfAll, such as "to dismiss all failures of a job", is the advice for a job without --all. If it is empty, one
+	// takes a job, too, and so makes its own dry run.
+	purposeOfAll string
+}
+
+// changeRuns checks the command line, connects, and makes a change. alsoForOne is as for bulk.check.
+func (c *command) changeRuns(f *bulk, args []string, change runChange, alsoForOne ...string) (err error) {
+	if err := f.check(args, alsoForOne...); err != nil {
+		return err
+	}
+	ctx := f.cmd.Context()
+	takesJob := change.purposeOfAll == ""
+	var query url.Values
+	if f.all {
+		query, err = f.query(c, args)
+	} else if !takesJob && !isExecution(args[0]) {
+		err = usageError(fmt.Sprintf("%q is no execution; %s, add --all", args[0], change.purposeOfAll))
+	}
+	if err != nil {
+		return err
+	}
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	switch {
+	case f.all:
+		return change.all(ctx, a, f, query)
+	case f.dryRun && !takesJob:
+		return c.previewOne(ctx, a, args[0])
+	}
+	return change.one(ctx, a, args[0])
+}
+
+// emptyText is emptyListText for the command line of b.
+func (b *bulk) emptyText(message string) string {
+	return emptyListText(message, b.cmd, b.cmd.Flags().Args())
+}
+
 // batch is the runs that --all has selected.
 type batch struct {
 	query   url.Values
@@ -99,6 +144,11 @@ func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, sta
 		err = a.get(ctx, jobPath(query.Get("job"), ""), nil)
 	}
 	return b, err
+}
+
+// changeOne posts an action, such as ":cancel", for a run, and decodes the changed run into out.
+func (a *api) changeOne(ctx context.Context, id, action string, body, out any) error {
+	return a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+action, body, out)
 }
 
 // changeBatch posts an action, such as ":cancel", for a batch, and returns how many runs have changed.
@@ -187,6 +237,17 @@ func (c *command) preview(ctx context.Context, a *api, b batch, summary []string
 		return c.say("and more")
 	}
 	return c.say("and %d more", b.matched.N-runsPreviewed)
+}
+
+// previewWithCauses is preview with a summary that counts the errors of the runs, and then has further lines.
+func (c *command) previewWithCauses(ctx context.Context, a *api, b batch, further ...string) (err error) {
+	var causes []string
+	if !b.query.Has("never_ran") { // such work has no errors
+		if causes, err = a.errorLines(ctx, b.query); err != nil {
+			return err
+		}
+	}
+	return c.preview(ctx, a, b, append(causes, further...))
 }
 
 // runsAre returns the subject and the verb of a sentence about some runs.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 
 	"github.com/spf13/cobra"
@@ -29,25 +28,8 @@ are retrying after a certain error, use --error-part instead of --due.`,
   chronos cancel import --all --dry-run
   chronos cancel import --all --due`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := b.check(args); err != nil {
-				return err
-			}
-			if b.all {
-				return c.cancelAll(cmd.Context(), &b, args)
-			}
-			if !isExecution(args[0]) {
-				return usageError(fmt.Sprintf("%q is no execution; to cancel all unfinished runs of a job, add --all", args[0]))
-			}
-			a, err := b.connect(cmd.Context(), c)
-			if err != nil {
-				return err
-			}
-			defer a.close()
-			if b.dryRun {
-				return c.previewOne(cmd.Context(), a, args[0])
-			}
-			return c.cancelOne(cmd.Context(), a, args[0])
+		RunE: func(_ *cobra.Command, args []string) error {
+			return c.changeRuns(&b, args, runChange{one: c.cancelOne, all: c.cancelAll, purposeOfAll: "to cancel all unfinished runs of a job"})
 		},
 	}
 	b.addTo(cmd, unfinishedStatuses, "only runs with this `STATUS`: pending or running")
@@ -58,7 +40,7 @@ are retrying after a certain error, use --error-part instead of --due.`,
 // cancelOne cancels an execution. It fails if that has ended in another way, because its work may be done.
 func (c *command) cancelOne(ctx context.Context, a *api, id string) error {
 	var whole json.RawMessage
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":cancel", nil, &whole); err != nil {
+	if err := a.changeOne(ctx, id, ":cancel", nil, &whole); err != nil {
 		return err
 	}
 	var x run
@@ -76,16 +58,7 @@ func (c *command) cancelOne(ctx context.Context, a *api, id string) error {
 	return c.say("%s is asked to stop, and ends when its handler returns", id)
 }
 
-func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
-	query, err := b.query(c, args)
-	if err != nil {
-		return err
-	}
-	a, err := b.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (c *command) cancelAll(ctx context.Context, a *api, b *bulk, query url.Values) error {
 	selected, err := c.selectBatch(ctx, a, query, unfinishedStatuses)
 	if err != nil {
 		return err
@@ -106,7 +79,7 @@ func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
 		result.Changed = changed
 		return c.printJSON(result)
 	case selected.matched.N == 0:
-		return c.say("%s", emptyListText("no unfinished run", b.cmd, args))
+		return c.say("%s", b.emptyText("no unfinished run"))
 	case n.Running.N > 0:
 		err = c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(count{N: changed}))
 	default:

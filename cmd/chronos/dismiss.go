@@ -3,8 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -28,17 +27,8 @@ that it has caused stays. "chronos changes" says who has dismissed it.`,
   chronos dismiss login-codes --all --expired
   chronos dismiss orders:0d5c2e6f0b1f8000-7k2m`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.check(args); err != nil {
-				return err
-			}
-			if f.all {
-				return c.dismissAll(cmd.Context(), &f, args)
-			}
-			if !isExecution(args[0]) {
-				return usageError(fmt.Sprintf("%q is no execution; to dismiss all failures of a job, add --all", args[0]))
-			}
-			return c.dismissOne(cmd.Context(), &f, args[0])
+		RunE: func(_ *cobra.Command, args []string) error {
+			return c.changeRuns(&f, args, runChange{one: c.dismissOne, all: c.dismissAll, purposeOfAll: "to dismiss all failures of a job"})
 		},
 	}
 	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "only runs with this `STATUS`, such as failed or missed; can be repeated")
@@ -46,17 +36,9 @@ that it has caused stays. "chronos changes" says who has dismissed it.`,
 	return cmd
 }
 
-func (c *command) dismissOne(ctx context.Context, f *bulk, id string) error {
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	if f.dryRun {
-		return c.previewOne(ctx, a, id)
-	}
+func (c *command) dismissOne(ctx context.Context, a *api, id string) error {
 	var whole json.RawMessage
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":dismiss", nil, &whole); err != nil {
+	if err := a.changeOne(ctx, id, ":dismiss", nil, &whole); err != nil {
 		return err
 	}
 	if c.json {
@@ -65,16 +47,7 @@ func (c *command) dismissOne(ctx context.Context, f *bulk, id string) error {
 	return c.say("%s is dismissed", id)
 }
 
-func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error {
-	query, err := f.query(c, args)
-	if err != nil {
-		return err
-	}
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (c *command) dismissAll(ctx context.Context, a *api, f *bulk, query url.Values) error {
 	likeRedrive := f.neverRan || f.owed // a finding offers both commands for the same runs
 	statuses := f.allowed
 	if likeRedrive {
@@ -97,11 +70,7 @@ func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error 
 		return err
 	}
 	if f.dryRun {
-		causes, err := a.causesOf(ctx, selected)
-		if err != nil {
-			return err
-		}
-		return c.preview(ctx, a, selected, causes)
+		return c.previewWithCauses(ctx, a, selected)
 	}
 	result := selected.result()
 	// Even if no run matches: a job remembers its last failure after retention has removed the run.
@@ -115,7 +84,7 @@ func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error 
 	case c.json:
 		return c.printJSON(result)
 	case result.Changed == 0:
-		return c.say("%s", emptyListText("no run to dismiss", f.cmd, args))
+		return c.say("%s", f.emptyText("no run to dismiss"))
 	}
 	return c.say("%s dismissed.", runsAre(count{N: result.Changed}))
 }

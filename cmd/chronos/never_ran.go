@@ -47,14 +47,6 @@ func (a *api) countSelected(ctx context.Context, query url.Values) (int, error) 
 	return counts.total().N, err
 }
 
-// causesOf returns the lines of a dry run about errors. Work that never ran has none.
-func (a *api) causesOf(ctx context.Context, b batch) ([]string, error) {
-	if b.query.Has("never_ran") {
-		return nil, nil
-	}
-	return a.errorLines(ctx, b.query)
-}
-
 // lateRuns recognizes the runs that a redrive makes of records that never ran. They get their IDs only then.
 type lateRuns map[series][]period
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -48,7 +47,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
   chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := cmp.Or(f.check(args, "unexpired"), notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed"),
+			err := cmp.Or(notBoth(cmd, "all", "start-over"), notBoth(cmd, "never-ran", "dismissed"),
 				notBoth(cmd, "never-ran", "failed-steps"), notBoth(cmd, "start-over", "failed-steps"))
 			if err != nil {
 				return err
@@ -56,10 +55,12 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 			if !f.unexpired && cmd.Flags().Changed("unexpired") {
 				return falseSwitchError("unexpired")
 			}
-			if f.all {
-				return c.redriveAll(cmd.Context(), &f, args)
-			}
-			return c.redriveOne(cmd.Context(), &f, args[0])
+			return c.changeRuns(&f.bulk, args, runChange{
+				one: func(ctx context.Context, a *api, id string) error { return c.redriveOne(ctx, a, &f, id) },
+				all: func(ctx context.Context, a *api, _ *bulk, query url.Values) error {
+					return c.redriveAll(ctx, a, &f, query)
+				},
+			}, "unexpired")
 		},
 	}
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
@@ -72,12 +73,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 }
 
 // redriveOne runs an execution again, or the newest failure of a job.
-func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) error {
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (c *command) redriveOne(ctx context.Context, a *api, f *redriveFlags, id string) (err error) {
 	if !isExecution(id) {
 		if id, err = c.newestFailure(ctx, a, id); err != nil {
 			return err
@@ -110,7 +106,7 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 			return err
 		}
 	}
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x); err != nil {
+	if err := a.changeOne(ctx, id, ":redrive", body, &x); err != nil {
 		return err
 	}
 	if runs > 1 {

@@ -18,16 +18,7 @@ type redriveFlags struct {
 }
 
 // redriveAll runs the selected runs again, by default the failed ones.
-func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string) error {
-	query, err := f.query(c, args)
-	if err != nil {
-		return err
-	}
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (c *command) redriveAll(ctx context.Context, a *api, f *redriveFlags, query url.Values) error {
 	selected, err := c.selectRedrivable(ctx, a, query)
 	if err != nil {
 		return err
@@ -49,7 +40,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	if err != nil {
 		return err
 	}
-	if err := c.reportRedriven(result, emptyListText("no run", f.cmd, args)); err != nil {
+	if err := c.reportRedriven(result, f.emptyText("no run")); err != nil {
 		return err
 	}
 	if err := c.reportLeftOut(selected); err != nil {
@@ -85,14 +76,11 @@ func (c *command) selectRedrivable(ctx context.Context, a *api, query url.Values
 
 // previewRedrive is the dry run of a batch. It names the risks of the redrive.
 func (c *command) previewRedrive(ctx context.Context, a *api, b batch, failedSteps bool) error {
-	causes, err := a.causesOf(ctx, b)
-	if err != nil {
-		return err
-	}
+	var further []string
 	if b.needNeverRan > 0 {
-		causes = append(causes, neverRanText(b.needNeverRan))
+		further = append(further, neverRanText(b.needNeverRan))
 	}
-	if err := c.preview(ctx, a, b, causes); err != nil {
+	if err := c.previewWithCauses(ctx, a, b, further...); err != nil {
 		return err
 	}
 	if err := c.reportExpired(b.expired); err != nil {

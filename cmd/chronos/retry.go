@@ -2,8 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"net/http"
+	"net/url"
 
 	"github.com/spf13/cobra"
 )
@@ -22,17 +21,8 @@ pauses still apply. For a run that has no attempts left, use "chronos redrive".`
   chronos retry bookings --all --group account/17
   chronos retry orders:0d5c2e6f0b1f8000-7k2m`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.check(args); err != nil {
-				return err
-			}
-			if f.all {
-				return c.retryAll(cmd.Context(), &f, args)
-			}
-			if !isExecution(args[0]) {
-				return usageError(fmt.Sprintf("%q is no execution; to start all retries of a job, add --all", args[0]))
-			}
-			return c.retryOne(cmd.Context(), &f, args[0])
+		RunE: func(_ *cobra.Command, args []string) error {
+			return c.changeRuns(&f, args, runChange{one: c.retryOne, all: c.retryAll, purposeOfAll: "to start all retries of a job"})
 		},
 	}
 	f.addTo(cmd, []string{"pending"}, "the `STATUS` pending selects the retries of all jobs")
@@ -40,42 +30,21 @@ pauses still apply. For a run that has no attempts left, use "chronos redrive".`
 	return cmd
 }
 
-func (c *command) retryOne(ctx context.Context, f *bulk, id string) error {
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	if f.dryRun {
-		return c.previewOne(ctx, a, id)
-	}
+func (c *command) retryOne(ctx context.Context, a *api, id string) error {
 	var x run
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":retry", nil, &x); err != nil {
+	if err := a.changeOne(ctx, id, ":retry", nil, &x); err != nil {
 		return err
 	}
 	return c.followRun(ctx, a, x, false, id+" is due now")
 }
 
-func (c *command) retryAll(ctx context.Context, f *bulk, args []string) error {
-	query, err := f.query(c, args)
-	if err != nil {
-		return err
-	}
-	a, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (c *command) retryAll(ctx context.Context, a *api, f *bulk, query url.Values) error {
 	selected, err := c.selectBatch(ctx, a, with(query, "awaits_retry", "true"), f.allowed)
 	if err != nil {
 		return err
 	}
 	if f.dryRun {
-		causes, err := a.errorLines(ctx, selected.query)
-		if err != nil {
-			return err
-		}
-		return c.preview(ctx, a, selected, causes)
+		return c.previewWithCauses(ctx, a, selected)
 	}
 	result := selected.result()
 	result.Changed, err = a.changeBatch(ctx, selected, ":retry")
@@ -85,7 +54,7 @@ func (c *command) retryAll(ctx context.Context, f *bulk, args []string) error {
 	case c.json:
 		return c.printJSON(result)
 	case result.Matched == 0:
-		return c.say("%s", emptyListText("no waiting retry", f.cmd, args))
+		return c.say("%s", f.emptyText("no waiting retry"))
 	}
 	return c.say("%s due now. Limits and pauses still apply.", runsAre(count{N: result.Changed}))
 }
