@@ -41,7 +41,7 @@ func (e *explanation) aboutAlarmLabel() {
 		return
 	}
 	outage := "SucceedWithin, and the troubles that are always critical, still raise one."
-	if e.job.Definition.SucceedWithin == "" {
+	if e.job.Definition.SucceedWithin == 0 {
 		outage = "It has no SucceedWithin, so not even a total outage raises one."
 	}
 	e.addFinding("alarm-off", noAdvice, "It has the label %s=off, so it raises no alarm if it stops, loses much of its work or falls behind. %s", chronos.AlarmLabel, outage)

@@ -17,10 +17,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronosclient"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // api calls the HTTP API of a scheduler.
@@ -48,12 +47,7 @@ func newTransport() http.RoundTripper {
 }
 
 // apiError is a problem that the API reports.
-type apiError struct {
-	Status int    `json:"status"`
-	Code   string `json:"code"`
-	Title  string `json:"title"`
-	Detail string `json:"detail"`
-}
+type apiError apijson.Problem
 
 func (e *apiError) Error() string {
 	if e.Code == "raises-level" {
@@ -339,198 +333,4 @@ func escaped(id string) string {
 		id = strings.ReplaceAll(id, "/", "~")
 	}
 	return (&url.URL{Path: id}).EscapedPath()
-}
-
-// job is what the commands need of a job.
-type job struct {
-	ID         string  `json:"id"`
-	InWords    string  `json:"schedule_in_words"`
-	Skipped    skipped `json:"skipped"` // in the answer to a resume
-	Definition struct {
-		Schedule      string            `json:"schedule"`
-		Handler       string            `json:"handler"`
-		Parallel      int               `json:"parallel"`
-		RunAtStart    bool              `json:"run_at_start"`
-		Labels        map[string]string `json:"labels"`
-		Expires       string            `json:"expires"`
-		SucceedWithin string            `json:"succeed_within"`
-		Concurrency   struct {
-			Key string `json:"key"`
-		} `json:"concurrency"`
-		Placement struct {
-			Labels map[string]string `json:"labels"`
-		} `json:"placement"`
-		Follow *struct {
-			Job  string `json:"job"`
-			Each bool   `json:"each"`
-		} `json:"follow"`
-	} `json:"definition"`
-	State struct {
-		Kind         string    `json:"kind"`
-		Paused       bool      `json:"paused"`
-		PausedBy     string    `json:"paused_by"`
-		PauseNote    string    `json:"pause_note"`
-		PausedAt     time.Time `json:"paused_at"`
-		PausedUntil  time.Time `json:"paused_until"`
-		HoldsAll     bool      `json:"holds_all"`
-		PausedGroups int       `json:"paused_groups"`
-		Schedules    int       `json:"schedules"`
-		SkipDue      time.Time `json:"skip_due"`
-		NextDue      time.Time `json:"next_due"`
-		Exhausted    bool      `json:"exhausted"`
-		Retiring     bool      `json:"retiring"`
-		Unfinished   int       `json:"unfinished"`
-		Buffered     int       `json:"buffered"`
-		Triggers     int       `json:"triggers"`
-		NextTrigger  time.Time `json:"next_trigger"`
-		Unrepaired   int       `json:"unrepaired"`
-		SucceedBy    time.Time `json:"succeed_by"`
-		Failures     int       `json:"failures"`
-		LastStatus   string    `json:"last_status"`
-		LastEnd      time.Time `json:"last_end"`
-		LastSuccess  time.Time `json:"last_success"`
-		Overdue      bool      `json:"overdue"`
-	} `json:"state"`
-}
-
-// run is what the commands need of an execution.
-type run struct {
-	ID          string    `json:"id"`
-	Job         string    `json:"job"`
-	Due         time.Time `json:"due"`
-	Origin      string    `json:"origin"`
-	Status      string    `json:"status"`
-	Final       bool      `json:"final"`
-	Reason      string    `json:"reason"`
-	CanceledBy  string    `json:"canceled_by"`
-	Dismissed   bool      `json:"dismissed"`
-	DismissedBy string    `json:"dismissed_by"`
-	Waiting     string    `json:"waiting"`
-	Missing     string    `json:"missing"`
-	Attempt     int       `json:"attempt"`
-	Node        string    `json:"node"`
-	Error       string    `json:"error"`
-	Output      string    `json:"output"`      // not in lists
-	RunningLog  string    `json:"running_log"` // not in lists
-	// HasPayload is set for a failed trigger whose payload only a redrive can use again.
-	HasPayload    bool      `json:"has_payload"`
-	ReadyAt       time.Time `json:"ready_at"`
-	EndedAt       time.Time `json:"ended_at"`
-	RangeTo       time.Time `json:"range_to"`
-	Parents       int       `json:"parents"`
-	Count         int       `json:"count"`
-	CountIsFloor  bool      `json:"count_is_floor"`
-	At            time.Time `json:"at"` // of a trigger that names a time
-	Group         string    `json:"group"`
-	Key           string    `json:"key"`
-	Attempts      []attempt `json:"attempts"` // those that have ended
-	HasCheckpoint bool      `json:"has_checkpoint"`
-	Sleeping      bool      `json:"sleeping"`
-	Steps         []step    `json:"steps"`      // not in lists
-	Expired       bool      `json:"expired"`    // not in lists
-	KeptSteps     bool      `json:"kept_steps"` // not in lists
-}
-
-// runOf converts an execution of chronosclient. It fills only the fields for the report on a trigger or a redrive.
-func runOf(x chronosclient.Execution) run {
-	out := run{
-		ID: x.ID, Job: x.Job, Due: x.Due, Origin: x.Origin, Status: string(x.Status), Final: x.Final(), Reason: x.Reason,
-		Waiting: x.Waiting, Missing: x.Missing, Attempt: x.Attempt, Error: x.Error, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt,
-		At: x.At, Group: x.Group, Key: x.Key,
-	}
-	if utf8.Valid(x.Output) {
-		out.Output = string(x.Output)
-	}
-	for _, a := range x.Attempts {
-		out.Attempts = append(out.Attempts, attempt{Started: a.Started, Ended: a.Ended, Status: string(a.Status), Reason: a.Reason, Log: a.Log})
-	}
-	return out
-}
-
-type attempt struct {
-	Number  int       `json:"number"`
-	Started time.Time `json:"started"`
-	Ended   time.Time `json:"ended"`
-	Status  string    `json:"status"`
-	Reason  string    `json:"reason"`
-	Error   string    `json:"error"`
-	Log     string    `json:"log"` // not in lists
-}
-
-// status is what the commands need of the scheduler's status.
-type status struct {
-	Running   bool              `json:"running"`
-	Error     string            `json:"error"`
-	Handlers  []string          `json:"handlers"`
-	Level     int               `json:"level"`
-	Clustered bool              `json:"clustered"`
-	Leader    string            `json:"leader"`
-	DiskFull  bool              `json:"disk_full"`
-	Trouble   map[string]string `json:"trouble"`
-	Members   []member          `json:"members"`
-	Partial   bool              `json:"partial"` // the handlers of jobs that the user may not read are left out
-
-	Warnings      []warning `json:"warnings"`
-	Node          string    `json:"node"`
-	Ready         bool      `json:"ready"`
-	Stuck         int       `json:"stuck"`
-	ShortOfMemory int       `json:"short_of_memory"`
-	Stale         bool      `json:"stale"`
-	LastContact   time.Time `json:"last_contact"`
-	BehindSeconds float64   `json:"behind_seconds"`
-	Waiting       []queue   `json:"waiting"`
-	DiskFree      uint64    `json:"disk_free"`
-	DiskTotal     uint64    `json:"disk_total"`
-	Backup        *struct {
-		Newest  time.Time `json:"newest"`
-		Overdue bool      `json:"overdue"`
-		Failing bool      `json:"failing"`
-		Taken   bool      `json:"taken"`
-	} `json:"backup"`
-	Restored *struct {
-		Backup     time.Time `json:"backup"`
-		At         time.Time `json:"at"`
-		Complete   bool      `json:"complete"`
-		RepeatFrom time.Time `json:"repeat_from"`
-		Missed     int       `json:"missed"`
-		Lost       int       `json:"lost"`
-	} `json:"restored"`
-}
-
-// warning is a fault of a cluster that a person must repair.
-type warning struct {
-	Kind    chronos.WarningKind `json:"kind"`
-	Problem string              `json:"problem"`
-	Advice  string              `json:"advice"`
-}
-
-// member is a node of a cluster.
-type member struct {
-	Node     string            `json:"node"`
-	Addr     string            `json:"addr"`
-	Zone     string            `json:"zone"`
-	Capacity int               `json:"capacity"`
-	Attempts int               `json:"attempts"`
-	Handlers []string          `json:"handlers"`
-	Labels   map[string]string `json:"labels"`
-	Delay    string            `json:"delay"`
-	Held     bool              `json:"held"`
-	Differs  bool              `json:"differs"`
-	Expired  bool              `json:"expired"`
-	Removed  bool              `json:"removed"`
-	Stale    bool              `json:"stale"`
-}
-
-func (m member) runsJobs() bool { return m.Capacity > 0 && !m.Expired && !m.Removed }
-
-// queue is the due runs that wait for the same thing.
-type queue struct {
-	Kind    string            `json:"kind"` // set if they wait for other runs or a pause, and not for a node or at a key
-	Key     string            `json:"key"`
-	Handler string            `json:"handler"`
-	Labels  map[string]string `json:"labels"`
-	Node    string            `json:"node"`
-	Count   int               `json:"count"`
-	Since   time.Time         `json:"since"`
-	Nobody  bool              `json:"nobody"`
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/store"
 )
@@ -55,10 +56,8 @@ is damaged or cut off. FILE may be - for standard input.`,
 
 // listedBackup is a line of the list.
 type listedBackup struct {
-	Name     string    `json:"name"`
-	Time     time.Time `json:"time"`
-	SetAside bool      `json:"set_aside"`
-	Bytes    *int64    `json:"bytes,omitempty"` // nil in a server's list, which has no sizes
+	apijson.StoredBackup
+	Bytes *int64 `json:"bytes,omitempty"` // nil in a server's list, which has no sizes
 }
 
 func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
@@ -107,11 +106,13 @@ func (c *command) backupsOfServer(ctx context.Context) ([]listedBackup, error) {
 	if err != nil {
 		return nil, err
 	}
-	var answer struct {
-		Items []listedBackup `json:"items"`
-	}
+	var answer apijson.StoredBackups
 	err = a.get(ctx, "/backups", &answer)
-	return answer.Items, err
+	list := []listedBackup{}
+	for _, b := range answer.Items {
+		list = append(list, listedBackup{StoredBackup: b})
+	}
+	return list, err
 }
 
 func backupsInDirectory(ctx context.Context, dir string) ([]listedBackup, error) {
@@ -128,7 +129,7 @@ func backupsInDirectory(ctx context.Context, dir string) ([]listedBackup, error)
 			return nil, err
 		}
 		size := info.Size()
-		list = append(list, listedBackup{Name: f.Name, Time: f.Time, SetAside: f.SetAside, Bytes: &size})
+		list = append(list, listedBackup{apijson.StoredBackup{Name: f.Name, Time: f.Time, SetAside: f.SetAside}, &size})
 	}
 	return list, nil
 }

@@ -8,9 +8,12 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // bulk has the flags of a command that changes one run or, with --all, each one that is selected.
@@ -114,8 +117,8 @@ func (b *bulk) emptyText(message string) string {
 // batch is the runs that --all has selected.
 type batch struct {
 	query   url.Values
-	matched count
-	counts  runCounts
+	matched apijson.Count
+	counts  apijson.Counts
 	phases  *phases // set by cancel
 
 	needNeverRan, replaced, dismissed, unwanted, expired, expiredLeftOut int // see batchResult
@@ -137,9 +140,9 @@ func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, sta
 		return b, err
 	}
 	c.suggestErrorPart(ctx, a, b.query)
-	b.matched = b.counts.total()
-	c.explainPayloadSearch(query, b.matched.N == 0, b.counts.PayloadsHidden)
-	if b.matched.N == 0 && query.Has("job") {
+	b.matched = total(b.counts)
+	c.explainPayloadSearch(query, b.matched.Count == 0, b.counts.PayloadsHidden)
+	if b.matched.Count == 0 && query.Has("job") {
 		// A wrong ID is reported as such. A job with runs need not exist: a redrive brings a removed job back.
 		err = a.get(ctx, jobPath(query.Get("job"), ""), nil)
 	}
@@ -153,7 +156,7 @@ func (a *api) changeOne(ctx context.Context, id, action string, body, out any) e
 
 // changeBatch posts an action, such as ":cancel", for a batch, and returns how many runs have changed.
 func (a *api) changeBatch(ctx context.Context, b batch, action string) (int, error) {
-	if b.matched.N == 0 {
+	if b.matched.Count == 0 {
 		return 0, nil
 	}
 	return a.changeSelected(ctx, b.query, action)
@@ -164,9 +167,9 @@ func (a *api) changeSelected(ctx context.Context, query url.Values, action strin
 	if a.note != "" {
 		query = with(query, "note", a.note)
 	}
-	var changed count
+	var changed apijson.Changed
 	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+query.Encode(), nil, &changed)
-	return changed.N, explainPartialChange(err)
+	return changed.Count, explainPartialChange(err)
 }
 
 // explainPartialChange adds advice to an error that may have interrupted the change of a batch.
@@ -207,7 +210,7 @@ type batchResult struct {
 // result returns the counts of a batch, before anything has changed.
 func (b batch) result() batchResult {
 	return batchResult{
-		Matched: b.matched.N, NeedNeverRan: b.needNeverRan, Replaced: b.replaced, Dismissed: b.dismissed, Unwanted: b.unwanted,
+		Matched: b.matched.Count, NeedNeverRan: b.needNeverRan, Replaced: b.replaced, Dismissed: b.dismissed, Unwanted: b.unwanted,
 		Expired: b.expired, ExpiredLeftOut: b.expiredLeftOut, Phases: b.phases, PayloadsHidden: b.counts.PayloadsHidden,
 	}
 }
@@ -222,7 +225,11 @@ func (c *command) preview(ctx context.Context, a *api, b batch, summary []string
 		result.DryRun = true
 		return c.printJSON(result)
 	}
-	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
+	selected := runsAre(b.matched.Count)
+	if b.matched.IsFloor {
+		selected = "over " + selected
+	}
+	if err := c.say("Dry run: %s selected.", selected); err != nil || b.matched.Count == 0 {
 		return err
 	}
 	if err := c.printBelow(summary); err != nil {
@@ -236,7 +243,7 @@ func (c *command) preview(ctx context.Context, a *api, b batch, summary []string
 	if b.query.Has("never_ran") { // a line may stand for many runs
 		return c.say("and more")
 	}
-	return c.say("and %d more", b.matched.N-runsPreviewed)
+	return c.say("and %d more", b.matched.Count-runsPreviewed)
 }
 
 // previewWithCauses is preview with a summary that counts the errors of the runs, and then has further lines.
@@ -251,11 +258,11 @@ func (c *command) previewWithCauses(ctx context.Context, a *api, b batch, furthe
 }
 
 // runsAre returns the subject and the verb of a sentence about some runs.
-func runsAre(n count) string {
-	if n.N == 1 {
+func runsAre(n int) string {
+	if n == 1 {
 		return "1 run is"
 	}
-	return n.String() + " runs are"
+	return strconv.Itoa(n) + " runs are"
 }
 
 // previewOne is the dry run for one execution. It prints the run, whose status shows what would happen.

@@ -7,6 +7,8 @@ import (
 	"net/url"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // cancelCommand ends unfinished runs.
@@ -78,12 +80,12 @@ func (c *command) cancelAll(ctx context.Context, a *api, b *bulk, query url.Valu
 		result := selected.result()
 		result.Changed = changed
 		return c.printJSON(result)
-	case selected.matched.N == 0:
+	case selected.matched.Count == 0:
 		return c.say("%s", b.emptyText("no unfinished run"))
-	case n.Running.N > 0:
-		err = c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(count{N: changed}))
+	case n.Running.Count > 0:
+		err = c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(changed))
 	default:
-		err = c.say("%s canceled.", runsAre(count{N: changed}))
+		err = c.say("%s canceled.", runsAre(changed))
 	}
 	if err != nil || !selected.phases.hasLater() {
 		return err
@@ -106,7 +108,7 @@ func cancelSummary(b batch, programStopped bool) []string {
 // cancelBatch cancels the runs that a query has selected, and returns how many have changed.
 func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, error) {
 	isWholeGroup := len(query) == 2 && query.Has("job") && query.Has("group")
-	if !isWholeGroup || b.matched.N == 0 || a.note != "" {
+	if !isWholeGroup || b.matched.Count == 0 || a.note != "" {
 		return a.changeBatch(ctx, b, ":cancel")
 	}
 	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group"))
@@ -114,9 +116,9 @@ func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, 
 }
 
 // unfinishedText counts unfinished runs by their stage. Without a program, none is running.
-func unfinishedText(n runCounts, programStopped bool) string {
+func unfinishedText(n apijson.Counts, programStopped bool) string {
 	if programStopped {
-		return runCounts{Running: n.Running, Waiting: n.Waiting, Retrying: n.Retrying}.total().String() + " unfinished"
+		return countText(total(apijson.Counts{Running: n.Running, Waiting: n.Waiting, Retrying: n.Retrying})) + " unfinished"
 	}
-	return fmt.Sprintf("%s running, %s waiting, %s to be retried", n.Running, n.Waiting, n.Retrying)
+	return fmt.Sprintf("%s running, %s waiting, %s to be retried", countText(n.Running), countText(n.Waiting), countText(n.Retrying))
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // phases counts the unfinished runs that a command cancels. It tells a backlog from reminders for tomorrow.
+// It is the part of apijson.Unfinished that --json shows.
 type phases struct {
 	Count    int `json:"count"`
 	Due      int `json:"due"`
@@ -19,15 +21,14 @@ type phases struct {
 	Running  int `json:"running"`
 }
 
-// countPhases counts the unfinished runs of a query. It returns nil if the caller may change the runs, but
-// not read them.
-func (a *api) countPhases(ctx context.Context, query url.Values) (n *phases, err error) {
-	err = a.get(ctx, "/executions:unfinished?"+with(query, "sync", "true").Encode(), &n)
-	var refused *apiError
-	if errors.As(err, &refused) && refused.Status == http.StatusForbidden {
+// countPhases counts the unfinished runs of a query. It returns nil if the caller may change the runs, but not read them.
+func (a *api) countPhases(ctx context.Context, query url.Values) (*phases, error) {
+	var n apijson.Unfinished
+	err := a.get(ctx, "/executions:unfinished?"+with(query, "sync", "true").Encode(), &n)
+	if refused, ok := errors.AsType[*apiError](err); ok && refused.Status == http.StatusForbidden {
 		return nil, nil
 	}
-	return n, err
+	return &phases{Count: n.Count, Due: n.Due, Booked: n.Booked, Sleeping: n.Sleeping, Retrying: n.Retrying, Running: n.Running}, err
 }
 
 // hasLater reports whether the time of some runs is still ahead.
@@ -36,20 +37,6 @@ func (n *phases) hasLater() bool { return n != nil && n.Booked+n.Sleeping > 0 }
 // waitingText counts the runs that wait, but not for a retry.
 func (n *phases) waitingText() string {
 	return fmt.Sprintf("%d due, %d booked for later, %d sleeping", n.Due, n.Booked, n.Sleeping)
-}
-
-// presentText counts the runs of each phase that has some.
-func (n *phases) presentText() string {
-	var parts []string
-	for _, phase := range []struct {
-		count int
-		name  string
-	}{{n.Running, "running"}, {n.Due, "due"}, {n.Retrying, "to be retried"}, {n.Sleeping, "sleeping"}, {n.Booked, "booked for later"}} {
-		if phase.count > 0 {
-			parts = append(parts, fmt.Sprint(phase.count, " ", phase.name))
-		}
-	}
-	return strings.Join(parts, ", ")
 }
 
 // sayCanceled prints a sentence that begins with subject, such as "That cancels", unless there are no runs.

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // changesCommand lists what has changed across jobs.
@@ -69,22 +70,7 @@ that keep recurring, only the newest is listed; --kind and --json list each.`,
 }
 
 // change is an item of changes:notable.
-type change struct {
-	Kind      string    `json:"kind"`
-	At        time.Time `json:"at"`
-	Actor     string    `json:"actor"`
-	Note      string    `json:"note"`
-	Count     int       `json:"count"`
-	Jobs      []string  `json:"jobs"`
-	MoreJobs  bool      `json:"more_jobs"`
-	Group     string    `json:"group"`
-	Selection string    `json:"selection"`
-	Owner     string    `json:"owner"`
-	Release   string    `json:"release"`
-	Nodes     []string  `json:"nodes"`
-	Erased    bool      `json:"erased"`
-	Folded    int       `json:"folded"`
-}
+type change apijson.NotableChange
 
 // summary says what a change has done.
 func (c change) summary() string {
@@ -101,7 +87,7 @@ func (c change) summary() string {
 		"executions.dismissed": "dismissed " + runs, "recovered": "recovered the cluster",
 		"group.scheduled": "set " + plural(c.Count, "schedule"), "group.unscheduled": "removed " + plural(c.Count, "schedule"),
 		"backfill.started": "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
-	}[c.Kind]
+	}[string(c.Kind)]
 	if !known { // a newer server has further kinds
 		return fmt.Sprintf("%s: %d", c.Kind, c.Count)
 	}
@@ -130,7 +116,7 @@ func (c change) details() (lines []string) {
 		lines = append(lines, "a name was erased")
 	}
 	if c.Folded > 0 {
-		lines = append(lines, fmt.Sprintf("and %d like it before: chronos changes --kind %s", c.Folded, escapeUnprintable(c.Kind)))
+		lines = append(lines, fmt.Sprintf("and %d like it before: chronos changes --kind %s", c.Folded, escapeUnprintable(string(c.Kind))))
 	}
 	return lines
 }

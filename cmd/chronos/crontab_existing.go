@@ -40,17 +40,14 @@ func (a *api) earlierImports(ctx context.Context, jobs []chronos.Job) (map[comma
 		stored[importedJobOf(j).key()] = nil
 	}
 	for item, err := range a.list(ctx, "/jobs", url.Values{"handler": {jobs[0].Handler}}, 0, nil) { // imported jobs share one handler
-		var listed struct {
-			ID         string
-			Definition struct{ Schedule, Payload string }
-		}
+		var listed job
 		if err == nil {
 			err = json.Unmarshal(item, &listed)
 		}
 		if err != nil {
 			return nil, err
 		}
-		j := importedJob{listed.ID, listed.Definition.Schedule, listed.Definition.Payload}
+		j := importedJob{listed.ID, listed.Definition.Schedule, valueOf(listed.Definition.Payload)}
 		if others, wanted := stored[j.key()]; wanted {
 			stored[j.key()] = append(others, j)
 		}

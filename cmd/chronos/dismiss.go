@@ -63,8 +63,8 @@ func (c *command) dismissAll(ctx context.Context, a *api, f *bulk, query url.Val
 		}
 	}
 	if n := selected.inCutRanges; n > 0 {
-		selected.matched.N -= n
-		c.warn("%s left out: a range of due times is dismissed only as a whole.", runsAre(count{N: n}))
+		selected.matched.Count -= n
+		c.warn("%s left out: a range of due times is dismissed only as a whole.", runsAre(n))
 	}
 	if err := c.reportLeftOut(selected); err != nil {
 		return err
@@ -86,5 +86,5 @@ func (c *command) dismissAll(ctx context.Context, a *api, f *bulk, query url.Val
 	case result.Changed == 0:
 		return c.say("%s", f.emptyText("no run to dismiss"))
 	}
-	return c.say("%s dismissed.", runsAre(count{N: result.Changed}))
+	return c.say("%s dismissed.", runsAre(result.Changed))
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // finding is one sentence of an answer to "why does it not run?", or to "what needs attention?".
@@ -12,21 +14,21 @@ type finding struct {
 	Text string `json:"text"`
 	Do   string `json:"do,omitempty"` // what helps; a command is at its end
 
-	Execution string   `json:"execution,omitempty"` // the run that it is about, if that failed or was asked for
-	Output    []string `json:"output,omitempty"`    // the end of that run's error, log and output, or the errors of many
-	Steps     []step   `json:"steps,omitempty"`     // that the run has saved
+	Execution string         `json:"execution,omitempty"` // the run that it is about, if that failed or was asked for
+	Output    []string       `json:"output,omitempty"`    // the end of that run's error, log and output, or the errors of many
+	Steps     []apijson.Step `json:"steps,omitempty"`     // that the run has saved
 
 	// Only the server's findings have these.
-	Severity string    `json:"severity,omitempty"`
-	OnList   bool      `json:"on_list,omitempty"`
-	Subject  subject   `json:"subject,omitzero"`
-	Since    time.Time `json:"since,omitzero"`
-	Error    string    `json:"error,omitempty"`
+	Severity string          `json:"severity,omitempty"`
+	OnList   bool            `json:"on_list,omitempty"`
+	Subject  apijson.Subject `json:"subject,omitzero"`
+	Since    time.Time       `json:"since,omitzero"`
+	Error    string          `json:"error,omitempty"`
 
-	failure   string    // describes a failed run of a server's finding, in place of Error
-	evidence  []finding // of a server's finding: the steps and outputs of its runs
-	attempts  []attempt // of the run, shown among its steps
-	isDerived bool      // it restates a server's finding under the command's code, so only --json has it
+	failure   string            // describes a failed run of a server's finding, in place of Error
+	evidence  []finding         // of a server's finding: the steps and outputs of its runs
+	attempts  []apijson.Attempt // of the run, shown among its steps
+	isDerived bool              // it restates a server's finding under the command's code, so only --json has it
 }
 
 // explanation collects what is found out about a job.

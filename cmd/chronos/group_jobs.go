@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
@@ -32,14 +33,7 @@ func needsJobOrAllJobs(allJobs *bool) cobra.PositionalArgs {
 
 // groupInJob is all that "chronos end-group" would end in one job.
 type groupInJob struct {
-	Job        string         `json:"job"`
-	Schedule   *groupSchedule `json:"schedule"`
-	Pause      *pausedGroup   `json:"pause"`
-	Unfinished int            `json:"unfinished"`
-	phases
-	Failed   int  `json:"failed"`
-	NeverRan int  `json:"never_ran"`
-	CanEnd   bool `json:"can_end"`
+	apijson.GroupInJob
 
 	whole json.RawMessage // as the server has sent it
 }
@@ -69,7 +63,7 @@ func (a *api) readGroupJobs(ctx context.Context, job, group string, sync bool) (
 			return out, err
 		}
 		g := groupInJob{whole: item}
-		if err := json.Unmarshal(item, &g); err != nil {
+		if err := json.Unmarshal(item, &g.GroupInJob); err != nil {
 			return out, err
 		}
 		out.Jobs = append(out.Jobs, g)
@@ -96,7 +90,7 @@ func (c *command) describeInJob(g groupInJob) (lines []string) {
 		lines = append(lines, c.describePause(*g.Pause))
 	}
 	if g.Unfinished > 0 {
-		lines = append(lines, plural(g.Unfinished, "unfinished run")+": "+g.presentText())
+		lines = append(lines, plural(g.Unfinished, "unfinished run")+": "+g.phasesText())
 	}
 	if g.Failed > 0 {
 		lines = append(lines, plural(g.Failed, "failed run"))
@@ -110,7 +104,21 @@ func (c *command) describeInJob(g groupInJob) (lines []string) {
 	return lines
 }
 
-func (c *command) describePause(p pausedGroup) string {
+// phasesText counts the runs of each phase that has some.
+func (g groupInJob) phasesText() string {
+	var parts []string
+	for _, phase := range []struct {
+		count int
+		name  string
+	}{{g.Running, "running"}, {g.Due, "due"}, {g.Retrying, "to be retried"}, {g.Sleeping, "sleeping"}, {g.Booked, "booked for later"}} {
+		if phase.count > 0 {
+			parts = append(parts, fmt.Sprint(phase.count, " ", phase.name))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (c *command) describePause(p apijson.PausedGroup) string {
 	text := "paused since " + c.formatTime(p.PausedAt)
 	if p.Failed != "" {
 		return text + ", because a run has failed"
@@ -145,9 +153,7 @@ func (c *command) warnOfGroupGaps(ctx context.Context, a *api, found groupJobs) 
 
 // suggestGroups names the groups that contain a name. That is only a hint, so it ignores errors.
 func (c *command) suggestGroups(ctx context.Context, a *api, name string) {
-	var similar struct {
-		Groups []string `json:"groups"`
-	}
+	var similar apijson.Search
 	if a.get(ctx, "/search?q="+url.QueryEscape(name), &similar) != nil || len(similar.Groups) == 0 {
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // jobsCommand lists jobs.
@@ -103,9 +104,7 @@ const failuresCutText = "So many runs have failed that only the newest were look
 // warnOfCutFailures warns if the list of failing jobs may be incomplete. It ignores an error, which the request for that
 // list will report.
 func (c *command) warnOfCutFailures(ctx context.Context, a *api) {
-	var page struct {
-		FailuresCut bool `json:"failures_cut"`
-	}
+	var page apijson.Jobs
 	if a.get(ctx, "/jobs?limit=1", &page) == nil && page.FailuresCut {
 		c.warn(failuresCutText)
 	}
@@ -258,7 +257,7 @@ func (c *command) printItemsWithGaps(items iter.Seq2[json.RawMessage, error], tr
 }
 
 // toneOf returns the color of a status. One failed run is no alarm, so none is red.
-func toneOf(status string) tone {
+func toneOf(status chronos.Status) tone {
 	switch status {
 	case "succeeded":
 		return green

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // jobRow returns the row of "chronos jobs" for a job. Its troubles have the color of the most urgent finding about the
@@ -83,13 +85,15 @@ func nextRunCell(j job, s status, verdict tone) cell {
 	return cell{fromNow(next) + suffix, plain}
 }
 
+func takesWork(m apijson.Member) bool { return m.Capacity > 0 && !m.Expired && !m.Removed }
+
 // runsJobs reports whether some node runs jobs.
-func (s status) runsJobs() bool { return s.Running || slices.ContainsFunc(s.Members, member.runsJobs) }
+func (s status) runsJobs() bool { return s.Running || slices.ContainsFunc(s.Members, takesWork) }
 
 // hasHandler reports whether a running node has a handler. It assumes so if the status hides handlers from the user.
 func (s status) hasHandler(handler string) bool {
 	isHere := s.Running && slices.Contains(s.Handlers, handler)
-	runsIt := func(m member) bool { return m.runsJobs() && slices.Contains(m.Handlers, handler) }
+	runsIt := func(m apijson.Member) bool { return takesWork(m) && slices.Contains(m.Handlers, handler) }
 	return s.Partial || isHere || slices.ContainsFunc(s.Members, runsIt)
 }
 
@@ -97,14 +101,14 @@ func (s status) hasHandler(handler string) bool {
 // run the job, or none is running. Only the members of a cluster show their labels.
 func (s status) lacks(j job) string {
 	handler := j.Definition.Handler
-	labels := j.Definition.Placement.Labels
-	fits := func(m member) bool {
+	labels := valueOf(j.Definition.Placement).Labels
+	fits := func(m apijson.Member) bool {
 		for key, want := range labels {
 			if got, has := m.Labels[key]; !has || got != want {
 				return false
 			}
 		}
-		return m.runsJobs() && (handler == "" || s.Partial || slices.Contains(m.Handlers, handler))
+		return takesWork(m) && (handler == "" || s.Partial || slices.Contains(m.Handlers, handler))
 	}
 	switch {
 	case !s.runsJobs():
@@ -135,7 +139,7 @@ func lastRunCell(j job, verdict tone) cell {
 	s := j.State
 	var parts []string
 	color := toneOf(s.LastStatus)
-	lastFailed := slices.Contains(unsuccessful, s.LastStatus)
+	lastFailed := isAmong(s.LastStatus, unsuccessful)
 	if s.Unrepaired+s.Failures > 0 || s.Overdue {
 		color = verdict
 	} else if lastFailed { // it is dismissed
@@ -152,7 +156,7 @@ func lastRunCell(j job, verdict tone) cell {
 		parts = append(parts, "dismissed")
 	}
 	if s.LastStatus != "" {
-		last := s.LastStatus + " " + fromNow(s.LastEnd)
+		last := string(s.LastStatus) + " " + fromNow(s.LastEnd)
 		if len(parts) > 0 {
 			last = "last " + last
 		}

@@ -11,52 +11,30 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-// kind is what the commands need of a kind of work.
+// kind is a kind of work.
 type kind struct {
-	Name        string    `json:"name"`
-	Backlog     int       `json:"backlog"`
-	Since       time.Time `json:"since"`
-	Growth      float64   `json:"growth"`
-	DoneAt      time.Time `json:"done_at"`
-	Retrying    int       `json:"retrying"`
-	Sleeping    int       `json:"sleeping"`
-	Booked      int       `json:"booked"`
-	LastMinutes activity  `json:"last_minutes"`
-	LastHour    activity  `json:"last_hour"`
-	LastDay     activity  `json:"last_day"`
-	LastWeek    activity  `json:"last_week"`
+	apijson.Kind
 
 	finding finding // the most urgent, if it has one; rankKinds sets it
 }
 
 // activity is what a kind has done in some time.
-type activity struct {
-	From    time.Time      `json:"from"`
-	To      time.Time      `json:"to"`
-	Retried int            `json:"retried"`
-	Ended   map[string]int `json:"ended"`
-	Run     struct {
-		Count  int    `json:"count"`
-		Median string `json:"p50"`
-	} `json:"run"`
-}
+type activity apijson.Activity
 
 func (a activity) endedAs(statuses ...string) (n int) {
 	for _, status := range statuses {
-		n += a.Ended[status]
+		n += a.Ended[chronos.Status(status)]
 	}
 	return n
 }
 
 func (a activity) failed() int { return a.endedAs(unsuccessful...) }
 func (a activity) ran() int    { return a.failed() + a.Ended["succeeded"] }
-
-func (a activity) median() time.Duration {
-	d, _ := time.ParseDuration(a.Run.Median) // absent without attempts
-	return d
-}
 
 // attempts counts the attempts that have succeeded or failed, also if they are tried again.
 func (a activity) attempts() int { return a.ran() + a.Retried }
@@ -66,12 +44,12 @@ const enoughAttempts = 5
 
 // lately returns the shortest period with enoughAttempts, or else the last day.
 func (k kind) lately() activity {
-	for _, a := range []activity{k.LastMinutes, k.LastHour} {
+	for _, a := range []apijson.Activity{k.LastMinutes, k.LastHour} {
 		if a.Run.Count >= enoughAttempts {
-			return a
+			return activity(a)
 		}
 	}
-	return k.LastDay
+	return activity(k.LastDay)
 }
 
 // rankKinds gives each kind its most urgent finding, and sorts the kinds in the order of these. The busiest of the
@@ -88,7 +66,7 @@ func rankKinds(kinds []kind, found []finding) {
 }
 
 func busiestFirst(a, b kind) int {
-	return cmp.Or(cmp.Compare(b.Backlog, a.Backlog), cmp.Compare(b.LastDay.ran(), a.LastDay.ran()), cmp.Compare(a.Name, b.Name))
+	return cmp.Or(cmp.Compare(b.Backlog, a.Backlog), cmp.Compare(activity(b.LastDay).ran(), activity(a.LastDay).ran()), cmp.Compare(a.Name, b.Name))
 }
 
 // kinds returns the kinds of work. whole is the API's unchanged list, for --json.
@@ -171,12 +149,12 @@ func (c *command) kindsTable(kinds []kind) *table {
 		if k.Backlog > 0 {
 			oldest = cell{text: shortDuration(time.Since(k.Since))}
 		}
-		if now := k.LastMinutes; now.attempts() > 0 {
+		if now := activity(k.LastMinutes); now.attempts() > 0 {
 			rate = cell{text: rateText(now)}
 			failed = cell{text: percent(now.failed()+now.Retried, now.attempts())}
 		}
 		t.add(cell{text: k.Name}, cell{text: strconv.Itoa(k.Backlog)}, oldest, cell{text: k.endText()}, rate, failed,
-			cell{text: medianText(k.lately())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, cell{k.finding.Code, k.finding.tone()})
+			cell{text: medianText(k.lately())}, cell{text: medianText(activity(k.LastWeek))}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, cell{k.finding.Code, k.finding.tone()})
 	}
 	t.removeEmpty()
 	return t
@@ -213,7 +191,7 @@ func medianText(a activity) string {
 	if a.Run.Count == 0 {
 		return ""
 	}
-	return shortDuration(a.median())
+	return shortDuration(time.Duration(a.Run.P50))
 }
 
 // roughly writes a number in at most four characters, and nothing for 0.

@@ -157,8 +157,8 @@ func TestLastDayOutlastsRetention(t *testing.T) {
 		r.Start()
 		time.Sleep(3*time.Hour + time.Second)
 		var o overview
-		if err := json.Unmarshal([]byte(w.want(exitDone, "status", "--json")), &o); err != nil || o.Runs.Succeeded.N >= 180 || o.Kinds == nil {
-			r.T.Fatalf("retention has left %d runs; kinds: %s (%v)", o.Runs.Succeeded.N, o.Kinds, err)
+		if err := json.Unmarshal([]byte(w.want(exitDone, "status", "--json")), &o); err != nil || o.Runs.Succeeded.Count >= 180 || o.Kinds == nil {
+			r.T.Fatalf("retention has left %d runs; kinds: %s (%v)", o.Runs.Succeeded.Count, o.Kinds, err)
 		}
 		w.says(exitDone, "status", "180 succeeded")
 	})

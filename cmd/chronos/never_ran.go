@@ -6,21 +6,17 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // neverRan reports whether a record is for due times, or runs after other jobs, that were left out.
 func (x run) neverRan() bool {
-	return x.Origin != "trigger" && slices.Contains(neverRunStatuses, x.Status)
+	return x.Origin != "trigger" && isAmong(x.Status, neverRunStatuses)
 }
 
-// neverRanCount is the server's dry run of a redrive with --never-ran.
-type neverRanCount struct {
-	count
-	InCutRanges int `json:"in_cut_ranges"`
-	Records     int `json:"records"`
-}
-
-func (a *api) countNeverRan(ctx context.Context, query url.Values) (out neverRanCount, err error) {
+// countNeverRan is the server's dry run of a redrive with --never-ran.
+func (a *api) countNeverRan(ctx context.Context, query url.Values) (out apijson.NeverRan, err error) {
 	err = a.get(ctx, "/executions:never-ran?"+with(query, "up_to", strconv.Itoa(countMax)).Encode(), &out)
 	return out, err
 }
@@ -31,7 +27,7 @@ func (a *api) countDueTimes(ctx context.Context, b *batch) error {
 		return nil
 	}
 	n, err := a.countNeverRan(ctx, b.query)
-	b.matched = n.count
+	b.matched = apijson.Count{Count: n.Count, IsFloor: n.IsFloor}
 	b.records = n.Records
 	b.inCutRanges = n.InCutRanges
 	return err
@@ -41,10 +37,10 @@ func (a *api) countDueTimes(ctx context.Context, b *batch) error {
 func (a *api) countSelected(ctx context.Context, query url.Values) (int, error) {
 	if query.Has("never_ran") {
 		n, err := a.countNeverRan(ctx, query)
-		return n.N, err
+		return n.Count, err
 	}
 	counts, err := a.countRuns(ctx, query, countMax)
-	return counts.total().N, err
+	return total(counts).Count, err
 }
 
 // lateRuns recognizes the runs that a redrive makes of records that never ran. They get their IDs only then.
@@ -55,7 +51,7 @@ type (
 	period struct{ from, to time.Time }
 )
 
-func (x run) series() series { return series{x.Job, x.Group, x.Origin} }
+func (x run) series() series { return series{x.Job, x.Group, string(x.Origin)} }
 
 // dueTimes returns when the runs that a record stands for are due.
 func (x run) dueTimes() period {

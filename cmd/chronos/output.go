@@ -20,7 +20,7 @@ func (x run) lastLines() []string {
 	if x.Status == "running" {
 		log = x.RunningLog
 	}
-	return slices.Concat(x.restOfFailure(), titledTail("log", log), titledTail("output", x.Output))
+	return slices.Concat(x.restOfFailure(), titledTail("log", log), titledTail("output", valueOf(x.Output)))
 }
 
 // restOfError returns what firstLine leaves out of a run's error, ready to print. It always has the last line, where
@@ -32,7 +32,7 @@ func (x run) restOfError() []string {
 
 // restOfFailure is restOfError for a run that has failed. Any other run may still have the error of an earlier attempt.
 func (x run) restOfFailure() []string {
-	if !slices.Contains(unsuccessful, x.Status) {
+	if !isAmong(x.Status, unsuccessful) {
 		return nil
 	}
 	return x.restOfError()

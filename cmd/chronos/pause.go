@@ -8,6 +8,8 @@ import (
 	"net/http"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // pauseCommand stops the schedules of jobs.
@@ -33,25 +35,14 @@ asks for that. But those that the pause of a group skips need not run later.`,
 			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "until"), notBoth(cmd, "group", "hold-all")); err != nil {
 				return err
 			}
-			body := map[string]any{}
-			if note != "" {
-				body["note"] = note
-			}
 			if group != "" {
-				body["group"] = group
-				return c.changeGroup(cmd.Context(), args, ":pause-group", body, "is paused")
+				return c.changeGroup(cmd.Context(), args, group, ":pause-group", apijson.PauseGroup{Group: group, Note: note}, "is paused")
 			}
 			end, err := c.timeFlag("--until", until)
 			if err != nil {
 				return err
 			}
-			if !end.IsZero() {
-				body["until"] = end
-			}
-			if holdAll {
-				body["hold_all"] = true
-			}
-			return c.changeJobs(cmd.Context(), args, ":pause", body)
+			return c.changeJobs(cmd.Context(), args, ":pause", apijson.Note{Note: note, Until: end, HoldAll: holdAll})
 		},
 	}
 	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")

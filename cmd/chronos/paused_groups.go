@@ -8,33 +8,23 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronos-go/chronos/store"
-
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/findings"
+	"github.com/chronos-go/chronos/store"
 )
 
-// pausedGroup is what the commands need of the pause of a group.
-type pausedGroup struct {
-	Group     string    `json:"group"`
-	PausedAt  time.Time `json:"paused_at"`
-	PausedBy  string    `json:"paused_by"`
-	PauseNote string    `json:"pause_note"`
-	Failed    string    `json:"failed"`
-	Failure   *run      `json:"failure"` // nil if that run is repaired or removed
-}
-
-// isByPerson reports whether the pause is not the program's own, and waits for no repair.
-func (g pausedGroup) isByPerson() bool { return g.PausedBy != "" && g.Failed == "" }
+// isByPerson reports whether a pause is not the program's own, and waits for no repair.
+func isByPerson(g apijson.PausedGroup) bool { return g.PausedBy != "" && g.Failed == "" }
 
 // pauseOf returns the pause of a group, nil if it has none.
-func (a *api) pauseOf(ctx context.Context, jobID, group string) (pause *pausedGroup, _ error) {
+func (a *api) pauseOf(ctx context.Context, jobID, group string) (pause *apijson.PausedGroup, _ error) {
 	pauses := a.list(ctx, jobPath(jobID, ":paused-groups"), url.Values{"group": {group}}, 1, new(bool))
-	err := eachItem(pauses, func(g pausedGroup) error {
+	err := eachItem(pauses, func(g apijson.PausedGroup) error {
 		pause = &g
 		return nil
 	})
@@ -83,10 +73,10 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 
 func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*table, error) {
 	t := c.table([]string{"WHY", "BY", "GROUP"}, "GROUP", "SINCE", "BY", "WHY")
-	return t, eachItem(items, func(g pausedGroup) error {
+	return t, eachItem(items, func(g apijson.PausedGroup) error {
 		why := cell{text: g.PauseNote}
-		if x := g.Failure; x != nil {
-			why = cell{strings.TrimSuffix(x.Status+": "+firstLine(x.Error), ": "), yellow}
+		if x := (*run)(g.Failure); x != nil {
+			why = cell{strings.TrimSuffix(string(x.Status)+": "+firstLine(x.Error), ": "), yellow}
 		}
 		t.add(cell{text: g.Group}, cell{text: c.formatTime(g.PausedAt)}, cell{text: g.PausedBy}, why)
 		return nil
@@ -95,7 +85,7 @@ func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*t
 
 func (c *command) printPauseOfGroup(ctx context.Context, a *api, jobID, group string, items iter.Seq2[json.RawMessage, error]) error {
 	e := &explanation{command: c, job: job{ID: jobID}, programStopped: a.programStopped}
-	if err := eachItem(items, func(g pausedGroup) error { return e.aboutPausedGroup(ctx, a, g) }); err != nil {
+	if err := eachItem(items, func(g apijson.PausedGroup) error { return e.aboutPausedGroup(ctx, a, g) }); err != nil {
 		return err
 	}
 	if len(e.findings) == 0 {
@@ -116,7 +106,7 @@ func checkGroupFlag(cmd *cobra.Command, group string, jobs []string) error {
 }
 
 // changeGroup posts an action, such as ":pause-group", for a group of each job. It prints result, such as "is paused".
-func (c *command) changeGroup(ctx context.Context, ids []string, action string, body map[string]any, result string) error {
+func (c *command) changeGroup(ctx context.Context, ids []string, group, action string, body any, result string) error {
 	a, err := c.connectToServer()
 	if err != nil {
 		return err
@@ -131,19 +121,19 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 		if err := json.Unmarshal(whole, &j); err != nil {
 			return err
 		}
-		c.warnOfMistypedGroup(ctx, a, j, fmt.Sprint(body["group"]), "so this affects only its triggers")
+		c.warnOfMistypedGroup(ctx, a, j, group, "so this affects only its triggers")
 		switch {
 		case c.json:
 			err = c.printJSON(whole)
 		case j.State.Paused:
-			err = c.say("group %s of %s %s; %s", fmt.Sprintf("%q", body["group"]), id, result, pauseText(c, j))
+			err = c.say("group %s of %s %s; %s", strconv.Quote(group), id, result, pauseText(c, j))
 		default:
-			err = c.say("group %s of %s %s; the job has %s", fmt.Sprintf("%q", body["group"]), id, result, plural(j.State.PausedGroups, "paused group"))
+			err = c.say("group %s of %s %s; the job has %s", strconv.Quote(group), id, result, plural(j.State.PausedGroups, "paused group"))
 		}
 		if err != nil {
 			return err
 		}
-		if err := c.reportSkipped(ctx, a, j.skippedIn(fmt.Sprint(body["group"]))); err != nil {
+		if err := c.reportSkipped(ctx, a, j.skippedIn(group)); err != nil {
 			return err
 		}
 	}
@@ -163,14 +153,14 @@ func (e *explanation) aboutPausedGroups(ctx context.Context, a *api) error {
 	if n > groupsExplained {
 		e.addFinding("groups-paused", "chronos paused-groups "+id, "%d of its groups are paused. These are the first %d.", n, groupsExplained)
 	}
-	return eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{}, groupsExplained, new(bool)), func(g pausedGroup) error {
+	return eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{}, groupsExplained, new(bool)), func(g apijson.PausedGroup) error {
 		return e.aboutPausedGroup(ctx, a, g)
 	})
 }
 
 // aboutPausedGroup says why a group is paused, and what ends that.
-func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGroup) error {
-	if x := g.Failure; x != nil && g.PauseNote != store.EndingNote {
+func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g apijson.PausedGroup) error {
+	if x := (*run)(g.Failure); x != nil && g.PauseNote != store.EndingNote {
 		if v := e.judgedRun(findings.Blocked, x.ID); v != nil {
 			return e.leavePauseTo(ctx, a, v, *x)
 		}
@@ -183,7 +173,7 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g pausedGrou
 	}
 	text := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt))
 	resume := advice(groupCommand("resume", e.job.ID, g.Group))
-	x := g.Failure
+	x := (*run)(g.Failure)
 	isUnwanted, err := a.isUnwanted(ctx, x)
 	goOn := "Or let the group go on without the failed work."
 	switch {

@@ -6,23 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-)
 
-// recovery is the plan by which a cluster goes on.
-type recovery struct {
-	Confirmation string   `json:"confirmation"`
-	Done         bool     `json:"done"`
-	Survivors    []string `json:"survivors"`
-	Leader       string   `json:"leader"`
-	Lost         []struct {
-		Node   string `json:"node"`
-		Reason string `json:"reason"`
-	} `json:"lost"`
-	NewestWrite time.Time `json:"newest_write"`
-}
+	"github.com/chronos-go/chronos/internal/apijson"
+)
 
 // recoverCommand continues a cluster that has lost its majority.
 func (c *command) recoverCommand() *cobra.Command {
@@ -47,14 +35,14 @@ to allow it (chronoshttp.Config.AllowRecover).`,
 				return err
 			}
 			var answer json.RawMessage
-			body := map[string]string{"confirmation": confirmation}
+			body := apijson.Recover{Confirmation: confirmation}
 			if err := a.call(cmd.Context(), http.MethodPost, "/cluster:recover", body, &answer); err != nil {
 				return explainRecoverError(err, confirmation != "")
 			}
 			if c.json {
 				return c.printJSON(answer)
 			}
-			var r recovery
+			var r apijson.Recovery
 			if err := json.Unmarshal(answer, &r); err != nil {
 				return err
 			}
@@ -76,7 +64,7 @@ func explainRecoverError(err error, confirmed bool) error {
 	return fmt.Errorf("%w; a load balancer leaves out nodes that are not ready, so give the address of a survivor itself", err)
 }
 
-func (c *command) printRecovery(r recovery) error {
+func (c *command) printRecovery(r apijson.Recovery) error {
 	if r.Done {
 		return c.paragraph(fmt.Sprintf("The cluster goes on with %s. Nodes that start with an empty directory join by themselves.",
 			strings.Join(r.Survivors, ", ")), "")

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // redriveCommand runs failed executions again.
@@ -93,20 +95,13 @@ func (c *command) redriveOne(ctx context.Context, a *api, f *redriveFlags, id st
 		}
 		return cmp.Or(c.reportExpiredRun(before), c.reportFailedStepsRisk(f.failedSteps))
 	}
-	body := map[string]any{}
-	if f.startOver {
-		body["start_over"] = true
-	}
-	if f.failedSteps {
-		body["failed_steps"] = true
-	}
 	runs := 1
 	if before.neverRan() {
 		if runs, err = a.runsOf(ctx, before); err != nil {
 			return err
 		}
 	}
-	if err := a.changeOne(ctx, id, ":redrive", body, &x); err != nil {
+	if err := a.changeOne(ctx, id, ":redrive", apijson.Redrive{StartOver: f.startOver, FailedSteps: f.failedSteps}, &x); err != nil {
 		return err
 	}
 	if runs > 1 {
@@ -176,7 +171,7 @@ func (a *api) unresolvedFailures(ctx context.Context, scope url.Values) (unresol
 	}
 	lastSuccess := map[string]time.Time{} // by query; zero if there is none
 	for _, failure := range failed {
-		successes := url.Values{"job": {failure.Job}, "status": {"succeeded"}, "origin": {failure.Origin}}
+		successes := url.Values{"job": {failure.Job}, "status": {"succeeded"}, "origin": {string(failure.Origin)}}
 		if failure.isOfGroupSchedule() {
 			successes.Set("group", failure.Group)
 		} else if failure.HasPayload || failure.Group != "" {
@@ -213,7 +208,7 @@ func (a *api) isUnwanted(ctx context.Context, x *run) (bool, error) {
 		return false, nil
 	}
 	due := x.Due.Format(time.RFC3339Nano)
-	query := url.Values{"job": {x.Job}, "origin": {x.Origin}, "from": {due}, "to": {due}}
+	query := url.Values{"job": {x.Job}, "origin": {string(x.Origin)}, "from": {due}, "to": {due}}
 	if x.Group != "" {
 		query.Set("group", x.Group)
 	}

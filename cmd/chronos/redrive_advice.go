@@ -10,7 +10,7 @@ import (
 // unexpiredFlag is what a redrive needs so that it runs nothing that has expired.
 const unexpiredFlag = " --unexpired"
 
-func (j job) expires() bool { return j.Definition.Expires != "" }
+func (j job) expires() bool { return j.Definition.Expires != 0 }
 
 // unexpiredFlag returns unexpiredFlag if the job has Expires, and otherwise "".
 func (j job) unexpiredFlag() string {

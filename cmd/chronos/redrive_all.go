@@ -86,7 +86,7 @@ func (c *command) previewRedrive(ctx context.Context, a *api, b batch, failedSte
 	if err := c.reportExpired(b.expired); err != nil {
 		return err
 	}
-	if err := c.reportFailedStepsRisk(failedSteps && b.matched.N > 0); err != nil {
+	if err := c.reportFailedStepsRisk(failedSteps && b.matched.Count > 0); err != nil {
 		return err
 	}
 	return c.reportLeftOut(b)
@@ -99,9 +99,9 @@ func (a *api) leaveOut(ctx context.Context, b *batch, filter string) (int, error
 		return 0, nil
 	}
 	counts, err := a.countRuns(ctx, with(b.query, filter, "true"), countMax)
-	n := counts.total().N
+	n := total(counts).Count
 	b.query = with(b.query, filter, "false")
-	b.matched.N = max(0, b.matched.N-n)
+	b.matched.Count = max(0, b.matched.Count-n)
 	return n, err
 }
 
@@ -123,9 +123,9 @@ func (a *api) leaveOutSettled(ctx context.Context, b *batch) (err error) {
 func (a *api) leaveOutUnwanted(ctx context.Context, b *batch) error {
 	wanted := with(b.query, "wanted", "true")
 	counts, err := a.countRuns(ctx, wanted, countMax)
-	if n := counts.total().N; err == nil && n < b.matched.N {
-		b.unwanted = b.matched.N - n
-		b.matched.N = n
+	if n := total(counts).Count; err == nil && n < b.matched.Count {
+		b.unwanted = b.matched.Count - n
+		b.matched.Count = n
 		b.query = wanted
 	}
 	return err
@@ -136,18 +136,18 @@ func (c *command) reportLeftOut(b batch) (err error) {
 		return nil
 	}
 	if b.replaced > 0 {
-		err = c.say("%s left out, because newer triggers have replaced that work.", runsAre(count{N: b.replaced}))
+		err = c.say("%s left out, because newer triggers have replaced that work.", runsAre(b.replaced))
 	}
 	if err == nil && b.dismissed > 0 && b.query.Has("never_ran") {
 		err = c.say("Dismissed due times are left out; they run only by their IDs.")
 	} else if err == nil && b.dismissed > 0 {
-		err = c.say("%s dismissed, and left out; --dismissed selects such runs.", runsAre(count{N: b.dismissed}))
+		err = c.say("%s dismissed, and left out; --dismissed selects such runs.", runsAre(b.dismissed))
 	}
 	if err == nil && b.unwanted > 0 {
-		err = c.paragraph(runsAre(count{N: b.unwanted})+" left out: skipped on purpose, backfilled, or of a schedule that is gone or has ended. To run one anyway, name its ID from: chronos runs -v", "")
+		err = c.paragraph(runsAre(b.unwanted)+" left out: skipped on purpose, backfilled, or of a schedule that is gone or has ended. To run one anyway, name its ID from: chronos runs -v", "")
 	}
 	if err == nil && b.expiredLeftOut > 0 {
-		err = c.paragraph(runsAre(count{N: b.expiredLeftOut})+` left out, because that work has expired. To give it up, use "chronos dismiss" with the same selection, and --expired in place of --unexpired.`, "")
+		err = c.paragraph(runsAre(b.expiredLeftOut)+` left out, because that work has expired. To give it up, use "chronos dismiss" with the same selection, and --expired in place of --unexpired.`, "")
 	}
 	return err
 }
@@ -167,13 +167,13 @@ func (a *api) countNeverRun(ctx context.Context, b batch) (n int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		n += counts.Other.N
+		n += counts.Other.Count
 	}
 	return n, nil
 }
 
 func neverRanText(n int) string {
-	return runsAre(count{N: n}) + " for due times that never ran. To run those, add --never-ran."
+	return runsAre(n) + " for due times that never ran. To run those, add --never-ran."
 }
 
 // reportRedriven tells a person how many runs were redriven, and how many were left.
@@ -184,12 +184,12 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	case r.Matched+r.Replaced+r.Dismissed+r.Unwanted+r.ExpiredLeftOut == 0:
 		return c.say("%s", emptyText)
 	}
-	text := runsAre(count{N: r.Changed}) + " redriven."
+	text := runsAre(r.Changed) + " redriven."
 	if r.NeedNeverRan > 0 {
 		text += " " + neverRanText(r.NeedNeverRan)
 	}
 	if left := r.Matched - r.Changed - r.NeedNeverRan; left > 0 {
-		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(count{N: left}))
+		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(left))
 	}
 	if err := c.paragraph(text, ""); err != nil {
 		return err
@@ -258,8 +258,8 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 		if len(unfinished) == 0 {
 			break
 		}
-		if x := unfinished[0]; time.Since(start) >= silentWait && x.Status != "running" && x.Waiting+x.Missing != reportedState {
-			reportedState = x.Waiting + x.Missing
+		if x := unfinished[0]; time.Since(start) >= silentWait && x.Status != "running" && string(x.Waiting)+x.Missing != reportedState {
+			reportedState = string(x.Waiting) + x.Missing
 			c.sayWaiting(ctx, a, x)
 		}
 		select {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // resumeCommand lets the schedules of jobs go on.
@@ -48,7 +50,7 @@ func (c *command) resumeCommand() *cobra.Command {
 				return c.resumeGroups(cmd.Context(), args, before)
 			}
 			if group != "" {
-				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, "is not paused now")
+				return c.changeGroup(cmd.Context(), args, group, ":resume-group", apijson.Group{Group: group}, "is not paused now")
 			}
 			return c.changeJobs(cmd.Context(), args, ":resume", nil)
 		},
@@ -73,7 +75,7 @@ func (c *command) resumeAll(ctx context.Context, note string) error {
 	}
 	defer a.close()
 	done, err := a.resumePaused(ctx, note, func(n int) { c.warn("%d so far", n) })
-	return c.reportResumed(ctx, a, done, jobsAre(done.N)+" resumed", err)
+	return c.reportResumed(ctx, a, done, jobsAre(done.Count)+" resumed", err)
 }
 
 // resumeGroups resumes the groups of some jobs that somebody had paused by a time.
@@ -89,12 +91,12 @@ func (c *command) resumeGroups(ctx context.Context, ids []string, before string)
 	defer a.close()
 	var done resumedMany
 	for _, id := range ids {
-		err = eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"sync": {"true"}}, 0, nil), func(g pausedGroup) error {
-			if !g.isByPerson() || g.PausedAt.After(limit) {
+		err = eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"sync": {"true"}}, 0, nil), func(g apijson.PausedGroup) error {
+			if !isByPerson(g) || g.PausedAt.After(limit) {
 				return nil
 			}
 			var j job
-			if err := a.call(ctx, http.MethodPost, jobPath(id, ":resume-group"), map[string]any{"group": g.Group}, &j); err != nil {
+			if err := a.call(ctx, http.MethodPost, jobPath(id, ":resume-group"), apijson.Group{Group: g.Group}, &j); err != nil {
 				return err
 			}
 			done.add(j.skippedIn(g.Group))
@@ -104,8 +106,8 @@ func (c *command) resumeGroups(ctx context.Context, ids []string, before string)
 			break
 		}
 	}
-	summary := plural(done.N, "group") + " are resumed"
-	if done.N == 1 {
+	summary := plural(done.Count, "group") + " are resumed"
+	if done.Count == 1 {
 		summary = "1 group is resumed"
 	}
 	return c.reportResumed(ctx, a, done, summary, err)
@@ -114,7 +116,7 @@ func (c *command) resumeGroups(ctx context.Context, ids []string, before string)
 // reportResumed prints the result of many resumes, which err may have interrupted.
 func (c *command) reportResumed(ctx context.Context, a *api, done resumedMany, summary string, err error) error {
 	switch {
-	case err != nil && done.N > 0:
+	case err != nil && done.Count > 0:
 		err = fmt.Errorf("%w; %s, and the same command continues with the rest", err, summary)
 	case err != nil:
 		return err
@@ -149,7 +151,7 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 		if time.Since(reported) >= reportEvery {
 			reported = time.Now()
 			mu.Lock()
-			report(done.N)
+			report(done.Count)
 			mu.Unlock()
 		}
 		requests.Go(func() {

@@ -6,17 +6,13 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // skipped is what a pause has skipped.
 type skipped struct {
-	count
-	From      time.Time `json:"from"`
-	To        time.Time `json:"to"`
-	EndedFrom time.Time `json:"ended_from,omitzero"`
-	// A bulk redrive leaves so many of the runs, which have these records.
-	Excused    int      `json:"excused,omitempty"`
-	ExcusedIDs []string `json:"excused_ids,omitempty"`
+	apijson.Skipped
 
 	// The command adds these fields.
 	Job     string `json:"job,omitempty"`
@@ -27,11 +23,7 @@ type skipped struct {
 
 // skippedIn returns what the answer to a resume says about the pause of a group, or with "" about that of the job.
 func (j job) skippedIn(group string) skipped {
-	s := j.Skipped
-	s.Job = j.ID
-	s.Group = group
-	s.expires = j.expires()
-	return s
+	return skipped{Skipped: valueOf(j.Skipped), Job: j.ID, Group: group, expires: j.expires()}
 }
 
 // command returns a command that selects it, such as "redrive".
@@ -69,27 +61,27 @@ func (s skipped) query() url.Values {
 
 // resumedMany is the result of resuming many jobs or groups.
 type resumedMany struct {
-	N       int       `json:"count"`
+	Count   int       `json:"count"`
 	Skipped []skipped `json:"skipped,omitempty"`
 }
 
 func (r *resumedMany) add(s skipped) {
-	r.N++
-	if s.N > 0 {
+	r.Count++
+	if s.Count > 0 {
 		r.Skipped = append(r.Skipped, s)
 	}
 }
 
 // reportSkipped tells a person how many runs some pauses have skipped, and how to run them.
 func (c *command) reportSkipped(ctx context.Context, a *api, pauses ...skipped) error {
-	if c.json || len(pauses) == 0 || pauses[0].N == 0 {
+	if c.json || len(pauses) == 0 || pauses[0].Count == 0 {
 		return nil
 	}
 	slices.SortFunc(pauses, func(a, b skipped) int { return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Group, b.Group)) })
 	var wanted []skipped
 	for _, s := range pauses {
-		s.N -= s.Excused
-		if s.N > 0 {
+		s.Count -= s.Excused
+		if s.Count > 0 {
 			wanted = append(wanted, s)
 		}
 	}
@@ -140,7 +132,7 @@ func (c *command) reportWanted(ctx context.Context, a *api, pauses []skipped) er
 	if len(pauses) > 1 && a.selectsNoMore(ctx, all) {
 		pauses = []skipped{all}
 	}
-	runs := plural(all.N, "run")
+	runs := plural(all.Count, "run")
 	if all.IsFloor {
 		runs = "over " + runs
 	}
@@ -164,10 +156,10 @@ func (a *api) repairsOfSkipped(ctx context.Context, pauses []skipped) (redrives,
 		}
 		// The resume is done, so a failed count is no error. The redrive is safe without it.
 		expired, _ := a.countNeverRan(ctx, with(s.query(), "expired", "true"))
-		if expired.N < s.N || s.IsFloor {
+		if expired.Count < s.Count || s.IsFloor {
 			redrives = append(redrives, s.command("redrive")+unexpiredFlag)
 		}
-		if expired.N > 0 {
+		if expired.Count > 0 {
 			dismissals = append(dismissals, s.command("dismiss")+" --expired")
 		}
 	}
@@ -176,9 +168,9 @@ func (a *api) repairsOfSkipped(ctx context.Context, pauses []skipped) (redrives,
 
 // joinSkipped returns the sum of some pauses, with a selection that covers them all.
 func joinSkipped(pauses []skipped) skipped {
-	all := skipped{Job: pauses[0].Job, From: pauses[0].From}
+	all := skipped{Job: pauses[0].Job, Skipped: apijson.Skipped{From: pauses[0].From}}
 	for _, s := range pauses {
-		all.N += s.N
+		all.Count += s.Count
 		all.IsFloor = all.IsFloor || s.IsFloor
 		all.expires = all.expires || s.expires
 		if s.Job != all.Job {
@@ -198,5 +190,5 @@ func joinSkipped(pauses []skipped) skipped {
 // selectsNoMore reports whether the selection of joinSkipped is known to have nothing but the runs of its pauses.
 func (a *api) selectsNoMore(ctx context.Context, all skipped) bool {
 	n, err := a.countNeverRan(ctx, all.query())
-	return err == nil && !all.IsFloor && n.count == all.count
+	return err == nil && !all.IsFloor && !n.IsFloor && n.Count == all.Count
 }

@@ -56,5 +56,5 @@ func (c *command) retryAll(ctx context.Context, a *api, f *bulk, query url.Value
 	case result.Matched == 0:
 		return c.say("%s", f.emptyText("no waiting retry"))
 	}
-	return c.say("%s due now. Limits and pauses still apply.", runsAre(count{N: result.Changed}))
+	return c.say("%s due now. Limits and pauses still apply.", runsAre(result.Changed))
 }

@@ -120,7 +120,7 @@ func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, ver
 		used["GROUP"] = used["GROUP"] || x.Group != ""
 		used["KEY"] = used["KEY"] || x.Key != ""
 		t.add(cell{text: c.formatTime(cmp.Or(x.At, x.Due))}, cell{text: x.Job}, cell{text: x.Group}, cell{text: x.Key},
-			cell{x.Status, toneOf(x.Status)}, cell{text: attemptDuration(x)}, cell{text: reasonOf(x)})
+			cell{string(x.Status), toneOf(x.Status)}, cell{text: attemptDuration(x)}, cell{text: reasonOf(x)})
 		if verbose {
 			t.addBelow(append([]string{escapeUnprintable(x.ID)}, x.lastLines()...))
 		}

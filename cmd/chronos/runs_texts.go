@@ -3,15 +3,17 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // lastAttempt returns the newest attempt that has ended, or the zero attempt.
-func (x run) lastAttempt() attempt {
+func (x run) lastAttempt() apijson.Attempt {
 	if len(x.Attempts) == 0 {
-		return attempt{}
+		return apijson.Attempt{}
 	}
 	return x.Attempts[len(x.Attempts)-1]
 }
@@ -19,10 +21,10 @@ func (x run) lastAttempt() attempt {
 // wasInterrupted reports whether the end of a process has cut off the newest attempt of an unfinished run, given
 // that no program runs now.
 func wasInterrupted(x run) bool {
-	return x.Status == "running" || (!x.Final && x.lastAttempt().wasCutOff())
+	return x.Status == "running" || (!x.Final && wasCutOff(x.lastAttempt()))
 }
 
-func (a attempt) wasCutOff() bool { return a.Status == "lost" || a.Reason == "shutdown" }
+func wasCutOff(a apijson.Attempt) bool { return a.Status == "lost" || a.Reason == "shutdown" }
 
 // awaitsRetry reports whether "chronos retry" would end the wait of a run.
 func (x run) awaitsRetry() bool {
@@ -64,11 +66,11 @@ func reasonOf(x run) string {
 		return "starts again with the program"
 	case x.Status == "lost" && (x.Reason == "" || x.Reason == "shutdown"):
 		return "its process ended"
-	case x.Reason == "replaced" && slices.Contains(unsuccessful, x.Status):
+	case x.Reason == "replaced" && isAmong(x.Status, unsuccessful):
 		return strings.TrimSuffix("replaced since: "+firstLine(x.Error), ": ")
 	case x.Reason == "expired" && x.Error != "":
 		return "expired: " + firstLine(x.Error)
-	case x.Error != "" && x.Status != "lost" && slices.Contains(unsuccessful, x.Status):
+	case x.Error != "" && x.Status != "lost" && isAmong(x.Status, unsuccessful):
 		return firstLine(x.Error)
 	case x.Missing != "": // what the run needs, such as `handler "report"`
 		return "no node has " + x.Missing
@@ -77,16 +79,16 @@ func reasonOf(x run) string {
 	case x.Reason == "request" && x.CanceledBy != "" && x.Final:
 		return x.CanceledBy + " asked"
 	case x.Reason != "" && x.Status != "running":
-		text := cmp.Or(shortReasons[x.Reason], strings.ReplaceAll(x.Reason, "_", " "))
+		text := cmp.Or(shortReasons[x.Reason], strings.ReplaceAll(string(x.Reason), "_", " "))
 		if x.isOfGroupSchedule() {
 			text = cmp.Or(groupScheduleReasons[x.Reason], text)
 		}
 		if x.Count > 1 {
-			text = fmt.Sprintf("%s times: %s", count{x.Count, x.CountIsFloor}, text)
+			text = fmt.Sprintf("%s times: %s", countText(apijson.Count{Count: x.Count, IsFloor: x.CountIsFloor}), text)
 		}
 		return text
 	case x.Origin != "schedule":
-		return x.Origin
+		return string(x.Origin)
 	}
 	return ""
 }
@@ -112,7 +114,7 @@ func pendingText(x run) string {
 func dueText(at time.Time) string { return "due " + fromNow(at) }
 
 // shortReasons has a few words for the reasons of the API. "chronos why" has a sentence.
-var shortReasons = map[string]string{
+var shortReasons = map[chronos.Reason]string{
 	"overlap": "earlier run unfinished", "paused": "job was paused", "deadline": "could not start in time", "expired": "expired", "window": "missed too long ago",
 	"catch_up": "left out by the misfire policy", "catch_up_max": "too many were missed", "buffer": "too many were waiting", "edit": "job was changed",
 	"node": "no node for it", "restore": "backup was restored", "request": "somebody asked", "zone": "time zone has changed",
@@ -121,7 +123,7 @@ var shortReasons = map[string]string{
 	"stuck":    "handler did not return", "shutdown": "its process stopped",
 }
 
-var waitsFor = map[string]string{
+var waitsFor = map[chronos.Waiting]string{
 	"room": "capacity", "overlap": "an earlier run", "paused": "the end of the pause", "key": "a slot of its concurrency key",
 	"group_rate": "the rate of its group",
 }

@@ -3,15 +3,16 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
@@ -78,30 +79,15 @@ type scheduleRequest struct {
 
 // scheduleResult is what "chronos schedule" has done. A user who may not read the job does not learn the stored schedules.
 type scheduleResult struct {
-	Group    string    `json:"group"`
-	NextDue  time.Time `json:"next_due,omitzero"`
-	Schedule string    `json:"schedule,omitempty"`
-	InWords  string    `json:"schedule_in_words,omitempty"`
-	Former   string    `json:"former,omitempty"`
-	Dropped  []string  `json:"dropped,omitempty"`
-	Kept     []string  `json:"kept,omitempty"`
-	Created  bool      `json:"created,omitempty"`
-}
-
-// rescheduleBody is the body of :reschedule.
-type rescheduleBody struct {
-	Group    string   `json:"group"`
-	Schedule string   `json:"schedule"`
-	Text     *string  `json:"payload,omitempty"`
-	Binary   []byte   `json:"payload_base64,omitempty"`
-	Drop     []string `json:"drop,omitzero"`
+	apijson.Rescheduled
+	Created bool `json:"created,omitempty"`
 }
 
 // schedule edits the schedule of a group, or creates it.
 func (a *api) schedule(ctx context.Context, req scheduleRequest) (done scheduleResult, err error) {
-	body := rescheduleBody{Group: req.group, Schedule: req.text, Binary: req.payload, Drop: req.drop}
+	body := apijson.Reschedule{Group: req.group, Schedule: req.text, PayloadBase64: base64.StdEncoding.EncodeToString(req.payload), Drop: req.drop}
 	if req.hasPayload && len(req.payload) == 0 {
-		body.Text = new(string)
+		body.Payload = new(string)
 	}
 	if err = a.call(ctx, http.MethodPost, jobPath(req.job, ":reschedule"), body, &done); isNotFound(err) {
 		return a.createSchedule(ctx, req)
@@ -113,11 +99,12 @@ func (a *api) createSchedule(ctx context.Context, req scheduleRequest) (schedule
 	next, err := a.shared.Schedule(ctx, req.job, req.group, req.text, req.payload)
 	s := chronos.Cron(req.text)
 	inWords := s.HashKey(store.SeriesID(req.job, req.group)).Describe()
-	return scheduleResult{Group: req.group, NextDue: next, Schedule: s.String(), InWords: inWords, Created: true}, a.fromShared(err)
+	stored := apijson.Rescheduled{Group: req.group, NextDue: next, Schedule: s.String(), InWords: inWords}
+	return scheduleResult{Rescheduled: stored, Created: true}, a.fromShared(err)
 }
 
 // currentSchedule reads the schedule at a path with all acknowledged changes. It returns nil if there is none.
-func (a *api) currentSchedule(ctx context.Context, path string) (found *groupSchedule, err error) {
+func (a *api) currentSchedule(ctx context.Context, path string) (found *apijson.GroupSchedule, err error) {
 	err = a.get(ctx, path+"&sync=true", &found)
 	if isNotFound(err) {
 		return nil, nil

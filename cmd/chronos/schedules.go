@@ -5,25 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-)
 
-// groupSchedule is what the commands need of the schedule of a group.
-type groupSchedule struct {
-	Group         string    `json:"group"`
-	Schedule      string    `json:"schedule"`
-	InWords       string    `json:"schedule_in_words"`
-	NextDue       time.Time `json:"next_due"`
-	Paused        bool      `json:"paused"`
-	Last          *run      `json:"last"`
-	Text          string    `json:"payload"`
-	Binary        []byte    `json:"payload_base64"`
-	PayloadHidden bool      `json:"payload_hidden"`
-}
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
+)
 
 func schedulePath(jobID, group string) string {
 	return jobPath(jobID, ":schedule?group="+url.QueryEscape(group))
@@ -67,14 +55,14 @@ func (c *command) printSchedules(ctx context.Context, a *api, jobID, group strin
 		return c.printItems(items, &more)
 	}
 	t := c.table([]string{"SCHEDULE", "LAST RUN", "GROUP"}, "GROUP", "SCHEDULE", "NEXT", "LAST RUN")
-	err := eachItem(items, func(g groupSchedule) error {
+	err := eachItem(items, func(g apijson.GroupSchedule) error {
 		var asJob job
 		asJob.State.NextDue = g.NextDue
 		asJob.State.Paused = g.Paused
 		if g.Last != nil {
 			asJob.State.LastStatus = g.Last.Status
 			asJob.State.LastEnd = g.Last.EndedAt
-			if slices.Contains(unsuccessful, g.Last.Status) && !g.Last.Dismissed {
+			if isAmong(g.Last.Status, unsuccessful) && !g.Last.Dismissed {
 				asJob.State.Failures = 1
 			}
 		}
@@ -107,6 +95,6 @@ func (e *explanation) aboutGroupSchedules() {
 func (x run) isOfGroupSchedule() bool { return x.Origin == "schedule" && x.Group != "" }
 
 // groupScheduleReasons has the reasons that mean something else for the schedule of a group than for that of a job.
-var groupScheduleReasons = map[string]string{
+var groupScheduleReasons = map[chronos.Reason]string{
 	"paused": "group or job was paused", "edit": "its schedule was changed", "deleted": "schedule or job was removed",
 }

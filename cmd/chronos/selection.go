@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 var (
@@ -215,8 +217,8 @@ func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values
 	if err != nil {
 		return
 	}
-	if others := containing.total().N - selected.total().N; others > 0 {
-		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(count{N: others}))
+	if others := total(containing).Count - total(selected).Count; others > 0 {
+		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(others))
 	}
 }
 
@@ -250,42 +252,24 @@ func unrepaired(query url.Values) url.Values {
 	return with(with(query, "replaced", "false"), "dismissed", "false")
 }
 
-// count is a number of runs.
-type count struct {
-	N       int  `json:"count"`
-	IsFloor bool `json:"count_is_floor,omitempty"`
-}
-
-func (n count) String() string {
+// countText writes a number of runs, which may be a floor.
+func countText(n apijson.Count) string {
 	if n.IsFloor {
-		return "over " + strconv.Itoa(n.N)
+		return "over " + strconv.Itoa(n.Count)
 	}
-	return strconv.Itoa(n.N)
+	return strconv.Itoa(n.Count)
 }
 
-// runCounts counts runs by their stage.
-type runCounts struct {
-	Waiting   count     `json:"waiting"`
-	Running   count     `json:"running"`
-	Retrying  count     `json:"retrying"`
-	Failed    count     `json:"failed"`
-	Succeeded count     `json:"succeeded"`
-	Other     count     `json:"other"`
-	At        time.Time `json:"at"` // by the server's clock
-
-	PayloadsHidden bool `json:"payloads_hidden,omitempty"`
-}
-
-func (c runCounts) total() (sum count) {
-	for _, n := range []count{c.Waiting, c.Running, c.Retrying, c.Failed, c.Succeeded, c.Other} {
-		sum.N += n.N
+func total(c apijson.Counts) (sum apijson.Count) {
+	for _, n := range []apijson.Count{c.Waiting, c.Running, c.Retrying, c.Failed, c.Succeeded, c.Other} {
+		sum.Count += n.Count
 		sum.IsFloor = sum.IsFloor || n.IsFloor
 	}
 	return sum
 }
 
 // countRuns counts the runs that a query selects, up to a number in each stage.
-func (a *api) countRuns(ctx context.Context, query url.Values, upTo int) (out runCounts, err error) {
+func (a *api) countRuns(ctx context.Context, query url.Values, upTo int) (out apijson.Counts, err error) {
 	err = a.get(ctx, "/executions:counts?"+with(query, "up_to", strconv.Itoa(upTo)).Encode(), &out)
 	return out, err
 }
@@ -295,19 +279,12 @@ const errorsShown = 5
 
 // errorLines returns a line, ready to print, for each of the most frequent errors of the runs that a query selects.
 func (a *api) errorLines(ctx context.Context, query url.Values) (lines []string, err error) {
-	var found struct {
-		Items []struct {
-			Count   int `json:"count"`
-			Example run `json:"example"`
-		} `json:"items"`
-		Groups  int  `json:"groups"`
-		IsFloor bool `json:"count_is_floor"`
-	}
+	var found apijson.ErrorGroups
 	if err := a.get(ctx, "/executions:errors?"+with(query, "limit", strconv.Itoa(errorsShown)).Encode(), &found); err != nil {
 		return nil, err
 	}
 	for _, g := range found.Items {
-		line := fmt.Sprintf("%d like: %s", g.Count, escapeUnprintable(cmp.Or(firstLine(g.Example.Error), g.Example.Status)))
+		line := fmt.Sprintf("%d like: %s", g.Count, escapeUnprintable(errorText(run(g.Example))))
 		if found.IsFloor {
 			line = "at least " + line
 		}

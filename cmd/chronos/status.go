@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-// jobCounts counts jobs by their state.
+// jobCounts is the part of apijson.Summary that --json shows.
 type jobCounts struct {
 	Total   int `json:"total"`
 	Failing int `json:"failing"`
@@ -27,7 +29,7 @@ type overview struct {
 	Stopped  bool            `json:"stopped"`           // it is read from a directory
 	Cluster  json.RawMessage `json:"cluster,omitempty"` // absent then, because it would describe the copy
 	Jobs     jobCounts       `json:"jobs"`
-	Runs     runCounts       `json:"runs"` // the unfinished ones, and those that have ended within recent
+	Runs     apijson.Counts  `json:"runs"` // the unfinished ones, and those that have ended within recent
 	Findings []finding       `json:"findings"`
 	work
 
@@ -123,9 +125,11 @@ func (o *overview) failingJobs() int {
 }
 
 func (o *overview) readCounts(ctx context.Context, a *api) (err error) {
-	if err := a.get(ctx, "/jobs:summary?limit=1", &o.Jobs); err != nil {
+	var n apijson.Summary
+	if err := a.get(ctx, "/jobs:summary?limit=1", &n); err != nil {
 		return err
 	}
+	o.Jobs = jobCounts{Total: n.Total, Failing: n.Failing, Overdue: n.Overdue, Paused: n.Paused, FailuresCut: n.FailuresCut}
 	o.Runs, err = a.countRuns(ctx, url.Values{"ended_from": {timeParam(time.Now().Add(-recent))}}, statusCountMax)
 	return err
 }
@@ -149,13 +153,13 @@ func (c *command) printOverview(o overview) error {
 	}
 	add("Runs", "%s", o.runsText(n, o.Stopped))
 	o.addLines(add)
-	if n.Retrying.N > 0 && !o.Stopped {
+	if n.Retrying.Count > 0 && !o.Stopped {
 		add("Retries", "to start them now: chronos retry --all --status pending")
 	}
 	if s.Partial {
 		add("Queues", "not shown to you; chronos why JOB says what a run waits for")
 	}
-	add("Last 24h", "%s succeeded, %s failed, %s canceled or not run", n.Succeeded, n.Failed, n.Other)
+	add("Last 24h", "%s succeeded, %s failed, %s canceled or not run", countText(n.Succeeded), countText(n.Failed), countText(n.Other))
 	if s.DiskTotal > 0 {
 		add("Disk", "%d of %d MiB free", s.DiskFree>>20, s.DiskTotal>>20)
 	}
@@ -194,7 +198,7 @@ func (c *command) printMembers(s status) error {
 	for _, m := range s.Members {
 		t.add(cell{text: m.Node}, cell{text: m.Addr}, cell{text: m.Zone}, memberCell(m, s.Leader), attemptsCell(m, s))
 	}
-	if !slices.ContainsFunc(s.Members, func(m member) bool { return m.Zone != "" }) {
+	if !slices.ContainsFunc(s.Members, func(m apijson.Member) bool { return m.Zone != "" }) {
 		t.remove("ZONE")
 	}
 	if err := c.say(""); err != nil {
@@ -211,7 +215,7 @@ func (c *command) lastContactText(s status) string {
 }
 
 // attemptsCell says how busy a node is, if that is known.
-func attemptsCell(m member, s status) cell {
+func attemptsCell(m apijson.Member, s status) cell {
 	if m.Stale || s.Stale {
 		return cell{"-", faint}
 	}
@@ -219,7 +223,7 @@ func attemptsCell(m member, s status) cell {
 }
 
 // memberCell says what a node does. Without a leader, nobody notices that a node is down.
-func memberCell(m member, leader string) cell {
+func memberCell(m apijson.Member, leader string) cell {
 	role := "follower"
 	if m.Node == leader {
 		role = "leader"

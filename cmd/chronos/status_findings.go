@@ -4,17 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/findings"
 )
-
-// subject is what a finding of the server is about.
-type subject struct {
-	Node      string `json:"node,omitempty"`
-	Kind      string `json:"kind,omitempty"`
-	Job       string `json:"job,omitempty"`
-	Group     string `json:"group,omitempty"`
-	Execution string `json:"execution,omitempty"`
-}
 
 const noProgramCode findings.Code = "stopped"
 
@@ -35,12 +27,7 @@ var storedTroubles = []findings.Code{
 func (a *api) findings(ctx context.Context) ([]finding, error) { return a.findingsAt(ctx, "/findings") }
 
 func (a *api) findingsAt(ctx context.Context, path string) ([]finding, error) {
-	var answer struct {
-		Items []struct {
-			finding
-			Repair string `json:"repair"`
-		} `json:"items"`
-	}
+	var answer apijson.Findings
 	if err := a.get(ctx, path, &answer); err != nil {
 		return nil, err
 	}
@@ -52,10 +39,10 @@ func (a *api) findingsAt(ctx context.Context, path string) ([]finding, error) {
 		if a.programStopped && !slices.Contains(storedTroubles, findings.Code(item.Code)) {
 			continue
 		}
-		f := item.finding
-		f.Do = item.Repair
-		f.Execution = f.Subject.Execution
-		found = append(found, f)
+		found = append(found, finding{
+			Code: item.Code, Text: item.Text, Do: item.Repair, Execution: item.Subject.Execution,
+			Severity: item.Severity, OnList: item.OnList, Subject: item.Subject, Since: item.Since, Error: item.Error,
+		})
 	}
 	return found, nil
 }

@@ -8,22 +8,20 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // A line is the runs of one group that wait for their turn. Blocker is the run ahead of them.
 type line struct {
-	Job     string    `json:"job"`
-	Group   string    `json:"group"` // "" for the runs without a group
-	Node    string    `json:"node"`
-	Backlog int       `json:"backlog"`
-	Since   time.Time `json:"since"`
-	Paused  bool      `json:"paused"`
-	Blocker *run      `json:"blocker"`
+	apijson.WaitingGroup
 
 	whole json.RawMessage // as the API has it
 
 	finding finding // the most urgent, if it has one; it gives the line its color
 }
+
+func (l line) blocker() *run { return (*run)(l.Blocker) }
 
 // hasFailed reports whether the failure of its blocker has paused the group.
 func (l line) hasFailed() bool { return l.Blocker != nil && l.Blocker.Final }
@@ -112,7 +110,7 @@ func (c *command) linesTable(lines, stuck []line) *table {
 
 // blockerCell says in a few words what a line waits for.
 func (l line) blockerCell() cell {
-	x := l.Blocker
+	x := l.blocker()
 	switch {
 	case l.isHeld():
 		return cell{text: "the end of a pause"}
@@ -129,4 +127,4 @@ func (l line) blockerCell() cell {
 	}
 }
 
-func errorText(x run) string { return cmp.Or(firstLine(x.Error), x.Status) }
+func errorText(x run) string { return cmp.Or(firstLine(x.Error), string(x.Status)) }

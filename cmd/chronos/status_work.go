@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // work is the part of "chronos status" about kinds of work and blocked groups.
@@ -46,26 +48,26 @@ func (w *work) readWork(ctx context.Context, a *api, isStuck func(line) bool) (e
 
 // trueCounts corrects the counts of stored runs with the counters of the kinds. These count only due runs as waiting, and
 // include the ended runs that retention has removed. But they begin at the upgrade, so for ended runs the higher number wins.
-func (w *work) trueCounts(stored runCounts) runCounts {
+func (w *work) trueCounts(stored apijson.Counts) apijson.Counts {
 	if w.Kinds == nil {
 		return stored
 	}
 	var backlog, succeeded, failed, other int
 	for _, k := range w.kinds {
-		day := k.LastDay
+		day := activity(k.LastDay)
 		backlog += k.Backlog
 		succeeded += day.Ended["succeeded"]
 		failed += day.failed()
 		other += day.endedAs("canceled", "terminated") + day.endedAs(neverRunStatuses...)
 	}
-	higher := func(stored count, n int) count {
-		if n > stored.N {
-			return count{N: n}
+	higher := func(stored apijson.Count, n int) apijson.Count {
+		if n > stored.Count {
+			return apijson.Count{Count: n}
 		}
 		return stored
 	}
 	n := stored
-	n.Waiting = count{N: backlog}
+	n.Waiting = apijson.Count{Count: backlog}
 	n.Succeeded = higher(n.Succeeded, succeeded)
 	n.Failed = higher(n.Failed, failed)
 	n.Other = higher(n.Other, other)
@@ -73,7 +75,7 @@ func (w *work) trueCounts(stored runCounts) runCounts {
 }
 
 // runsText describes the unfinished runs. Those that their handlers have postponed or put to sleep count as waiting.
-func (w *work) runsText(n runCounts, programStopped bool) string {
+func (w *work) runsText(n apijson.Counts, programStopped bool) string {
 	var delayed, asleep int
 	for _, k := range w.kinds {
 		delayed += k.Retrying
@@ -81,18 +83,18 @@ func (w *work) runsText(n runCounts, programStopped bool) string {
 	}
 	var parts []string
 	// A kind counts each wait for a further attempt, and n only those after a failure.
-	if postponed := delayed - n.Retrying.N; postponed > 0 && !n.Retrying.IsFloor {
-		n.Waiting.N += postponed
+	if postponed := delayed - n.Retrying.Count; postponed > 0 && !n.Retrying.IsFloor {
+		n.Waiting.Count += postponed
 		parts = append(parts, fmt.Sprintf("%d postponed", postponed))
 	}
 	if asleep > 0 {
-		n.Waiting.N += asleep
+		n.Waiting.Count += asleep
 		parts = append(parts, fmt.Sprintf("%d asleep", asleep))
 	}
 	if len(parts) == 0 || programStopped {
 		return unfinishedText(n, programStopped)
 	}
-	return fmt.Sprintf("%s running, %s waiting (%s), %s to be retried", n.Running, n.Waiting, strings.Join(parts, ", "), n.Retrying)
+	return fmt.Sprintf("%s running, %s waiting (%s), %s to be retried", countText(n.Running), countText(n.Waiting), strings.Join(parts, ", "), countText(n.Retrying))
 }
 
 // addLines adds the lines of the summary about the backlog, and about runs whose time is ahead.

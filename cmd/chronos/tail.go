@@ -14,15 +14,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
-// event is what the commands need of an event of the stream.
-type event struct {
-	Kind      string    `json:"kind"`
-	At        time.Time `json:"at"`
-	Job       string    `json:"job"`
-	Execution *run      `json:"execution"`
-}
+// event is an event of the stream.
+type event apijson.Event
 
 // tailCommand shows what happens, as it happens.
 func (c *command) tailCommand() *cobra.Command {
@@ -159,9 +156,9 @@ func (c *command) showEvent(name string, data []byte, showMinor bool) error {
 // describe returns the text and the color with which "chronos tail" prints an event. minor is true
 // for routine events, which only --all shows.
 func (e event) describe() (text string, color tone, minor bool) {
-	x := e.Execution
+	x := (*run)(e.Execution)
 	if x == nil { // the event is about the job itself, not about a run
-		return strings.TrimPrefix(e.Kind, "job."), yellow, e.Kind == "job.put"
+		return strings.TrimPrefix(string(e.Kind), "job."), yellow, e.Kind == "job.put"
 	}
 	switch e.Kind {
 	case "execution.assigned":
@@ -171,7 +168,7 @@ func (e event) describe() (text string, color tone, minor bool) {
 		}
 		return text, plain, false
 	case "execution.retrying":
-		if x.lastAttempt().wasCutOff() {
+		if wasCutOff(x.lastAttempt()) {
 			return fmt.Sprintf("attempt %d was interrupted, and is repeated", x.Attempt), yellow, false
 		}
 		if x.Sleeping {
@@ -184,5 +181,5 @@ func (e event) describe() (text string, color tone, minor bool) {
 	case "execution.ended":
 		return strings.TrimPrefix(outcomeText(*x), x.Job+" "), toneOf(x.Status), false
 	}
-	return strings.TrimPrefix(e.Kind, "execution.") + ", " + dueText(cmp.Or(x.At, x.Due)), faint, true
+	return strings.TrimPrefix(string(e.Kind), "execution.") + ", " + dueText(cmp.Or(x.At, x.Due)), faint, true
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // network carries requests to a server, unless it is down.
@@ -106,7 +107,7 @@ func TestTailEndsWhenTheTokenExpires(t *testing.T) {
 }
 
 func TestTailOfPostponedAttempt(t *testing.T) {
-	x := run{Attempt: 2, ReadyAt: time.Now().Add(time.Hour), Attempts: []attempt{{Status: "pending", Reason: "postponed"}}}
+	x := apijson.Execution{Attempt: 2, ReadyAt: time.Now().Add(time.Hour), Attempts: []apijson.Attempt{{Status: "pending", Reason: "postponed"}}}
 	if text, _, _ := (event{Kind: "execution.retrying", Execution: &x}).describe(); !strings.HasPrefix(text, "attempt 2 asked to run again in ") {
 		t.Error(text)
 	}

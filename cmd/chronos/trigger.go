@@ -220,7 +220,7 @@ func (c *command) reportRun(x run, unfinishedText string) error {
 
 // outcomeText says how a run has ended.
 func outcomeText(x run) string {
-	text := x.Job + " " + x.Status
+	text := x.Job + " " + string(x.Status)
 	if attemptDuration(x) != "" {
 		text += " after " + attemptDuration(x)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -28,7 +29,7 @@ func TestOnlyALaterAttemptAwaitsRetry(t *testing.T) {
 	if x.awaitsRetry() {
 		t.Error("a run that waits for its jitter awaits a retry")
 	}
-	if x.Attempts = []attempt{{Status: "failed"}}; !x.awaitsRetry() {
+	if x.Attempts = []apijson.Attempt{{Status: "failed"}}; !x.awaitsRetry() {
 		t.Error("a run that has failed awaits none")
 	}
 }

@@ -55,5 +55,5 @@ func standingOf(x run) string {
 	case x.Status == "failed":
 		return "has failed: " + reasonOf(x)
 	}
-	return "has ended as " + x.Status + ": " + reasonOf(x)
+	return "has ended as " + string(x.Status) + ": " + reasonOf(x)
 }

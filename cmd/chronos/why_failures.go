@@ -68,7 +68,7 @@ func (e *explanation) leaveFailureTo(v *finding, failure finding) {
 
 // failureVerb says how a run has failed, such as "timed out".
 func failureVerb(x run) string {
-	return strings.ReplaceAll(strings.ReplaceAll(x.Status, "lost", "was lost"), "_", " ")
+	return strings.ReplaceAll(strings.ReplaceAll(string(x.Status), "lost", "was lost"), "_", " ")
 }
 
 // aboutUnrepaired adds a finding that counts the job's recent failures by their errors. They make the job a failing

@@ -90,9 +90,9 @@ func (f finding) concernsRun(x run) bool {
 	coversGroup := f.Subject.Group == "" || f.Subject.Group == x.Group
 	switch findings.Code(f.Code) {
 	case findings.Failing:
-		return isOpen && coversGroup && slices.Contains(unsuccessful, x.Status)
+		return isOpen && coversGroup && isAmong(x.Status, unsuccessful)
 	case findings.Dropped, findings.Overloaded:
-		return isOpen && coversGroup && slices.Contains(neverRunStatuses, x.Status)
+		return isOpen && coversGroup && isAmong(x.Status, neverRunStatuses)
 	case findings.RestoreLeftOut:
 		return isOpen && x.Reason == "restore"
 	case findings.GroupsPaused:
@@ -111,7 +111,7 @@ func (g groupState) isConcerned(f finding) bool {
 	case f.Subject.Group == g.name, f.Subject.Group == "" && !slices.Contains(ofSomeGroups, code):
 		return true
 	case code == findings.GroupsPaused:
-		return f.Subject.Group == "" && g.pause != nil && g.pause.isByPerson()
+		return f.Subject.Group == "" && g.pause != nil && isByPerson(*g.pause)
 	case code == findings.Dropped: // the newest runs may be skipped on purpose
 		return slices.ContainsFunc(g.owed, f.concernsRun)
 	}

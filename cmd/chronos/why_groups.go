@@ -59,17 +59,17 @@ func (e *explanation) aboutLine(ctx context.Context, a *api, l line) error {
 	if l.Group != "" {
 		where = fmt.Sprintf("group %q of %s", l.Group, l.Job)
 	}
-	text := fmt.Sprintf("In %s, %s waiting, the oldest for %s", where, runsAre(count{N: l.Backlog}), shortDuration(time.Since(l.Since)))
+	text := fmt.Sprintf("In %s, %s waiting, the oldest for %s", where, runsAre(l.Backlog), shortDuration(time.Since(l.Since)))
 	if e.leaveLineToVerdict(l) {
 		return nil
 	}
-	x := l.Blocker
+	x := l.blocker()
 	if x == nil {
 		e.addFinding("group-behind", "chronos why "+l.Job, "%s.", text)
 		return nil
 	}
 	if said := e.pauseBy(x.ID); said >= 0 {
-		e.findings[said].Text += fmt.Sprintf(" Until then, %s waiting.", runsAre(count{N: l.Backlog}))
+		e.findings[said].Text += fmt.Sprintf(" Until then, %s waiting.", runsAre(l.Backlog))
 		return nil
 	}
 	advice := func(command string) string {
@@ -111,7 +111,7 @@ func (e *explanation) pauseBy(id string) int {
 // leaveLineToVerdict reports whether the verdict explains a line, and then adds the command's codes for it.
 func (e *explanation) leaveLineToVerdict(l line) bool {
 	var v *finding
-	switch x := l.Blocker; {
+	switch x := l.blocker(); {
 	case x == nil:
 		return e.judged(l.isBehindIn) != nil
 	case e.pauseBy(x.ID) >= 0:
@@ -140,7 +140,7 @@ func (l line) isBehindIn(f finding) bool {
 
 // aboutFailedBlocker adds the findings about a line whose group a failure has paused. waiting describes the line.
 func (e *explanation) aboutFailedBlocker(ctx context.Context, a *api, l line, waiting string) error {
-	repair, err := a.repairOfListed(ctx, *l.Blocker)
+	repair, err := a.repairOfListed(ctx, *l.blocker())
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (e *explanation) aboutFailedBlocker(ctx context.Context, a *api, l line, wa
 	if e.programStopped { // the commands need a running program
 		advice = noAdvice
 	}
-	e.addBlocker("blocked", advice, "%s, behind one that has failed: %s", waiting, sentence(errorText(*l.Blocker)))
+	e.addBlocker("blocked", advice, "%s, behind one that has failed: %s", waiting, sentence(errorText(*l.blocker())))
 	if repair.run.Expired && !e.programStopped {
 		e.addFinding("group-resume", groupCommand("resume", l.Job, l.Group), resumeAfterDismissal)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
@@ -163,7 +164,7 @@ func (e *explanation) aboutPause() {
 func (e *explanation) aboutBacklog(described int) {
 	state := e.job.State
 	if n := state.Unfinished + state.Buffered; n > described {
-		e.addFinding("backlog", "chronos runs "+e.job.ID+" --status pending", "In all, %s running or waiting to run.", runsAre(count{N: n}))
+		e.addFinding("backlog", "chronos runs "+e.job.ID+" --status pending", "In all, %s running or waiting to run.", runsAre(n))
 	}
 	switch text := "It has " + plural(state.Triggers, "trigger") + " for a set time"; {
 	case state.Triggers == 0:
@@ -175,7 +176,7 @@ func (e *explanation) aboutBacklog(described int) {
 }
 
 // notRunReasons says for each reason why nothing ran at a due time.
-var notRunReasons = map[string]string{
+var notRunReasons = map[chronos.Reason]string{
 	"overlap": "an earlier run had not ended", "paused": "the job was paused", "deadline": "it could not start within start_deadline", "expired": "it had expired",
 	"window": "it was missed for longer than catch_up_window", "catch_up": "no node could start it then, and the misfire policy left it out",
 	"catch_up_max": "more due times were missed than catch_up_max", "buffer": "too many runs were waiting", "edit": "the job was changed",
@@ -201,10 +202,10 @@ func (e *explanation) aboutLast(newest []run) {
 	if record.Status == "skipped" || record.Status == "missed" || record.Status == "dropped" {
 		why := notRunReasons[record.Reason]
 		if why == "" {
-			why = record.Reason
+			why = string(record.Reason)
 		}
 		if record.Origin == "trigger" { // other items may have run at that time
-			e.addFinding(record.Status, noAdvice, "The %s never ran, because %s.", e.command.subjectOf(record), why)
+			e.addFinding(string(record.Status), noAdvice, "The %s never ran, because %s.", e.command.subjectOf(record), why)
 			return
 		}
 		when := e.command.formatTime(record.Due)
@@ -212,7 +213,7 @@ func (e *explanation) aboutLast(newest []run) {
 			when += fmt.Sprintf(" in group %q", record.Group)
 			why = cmp.Or(groupScheduleReasons[record.Reason], why)
 		}
-		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", when, why)
+		e.addFinding(string(record.Status), noAdvice, "Nothing ran at %s, because %s.", when, why)
 	}
 }
 

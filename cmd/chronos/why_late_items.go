@@ -54,7 +54,7 @@ func (e *explanation) aboutLateItems(late lateItems) {
 		subject = "At least " + subject
 	}
 	newest := late.runs[0]
-	e.addFinding(newest.Status, e.lateItemsCommand(late), "%s given up, because it was too late to run.", subject)
+	e.addFinding(string(newest.Status), e.lateItemsCommand(late), "%s given up, because it was too late to run.", subject)
 	added := &e.findings[len(e.findings)-1]
 	added.Execution = newest.ID
 	for _, x := range late.runs[:min(len(late.runs), lateItemsShown)] {
@@ -63,7 +63,7 @@ func (e *explanation) aboutLateItems(late lateItems) {
 			text += fmt.Sprintf(", key %q", x.Key)
 		}
 		text += ": " + notRunReasons[x.Reason]
-		if x.lastAttempt().wasCutOff() {
+		if wasCutOff(x.lastAttempt()) {
 			text += ", after an attempt was interrupted"
 		}
 		added.Output = append(added.Output, text, "  "+escapeUnprintable(x.ID))
@@ -89,7 +89,7 @@ func lateItemText(x run) string {
 	if x.Reason == "deadline" {
 		text = "was given up, because it could not start within Job.StartDeadline."
 	}
-	if x.lastAttempt().wasCutOff() {
+	if wasCutOff(x.lastAttempt()) {
 		text += " An attempt was interrupted before, and may have done the work."
 	}
 	return text

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
@@ -69,8 +70,8 @@ func (c *command) explainGroup(ctx context.Context, a *api, id, group string) ([
 // groupState is what "chronos why" reads about one group.
 type groupState struct {
 	name                       string
-	schedule                   *groupSchedule // nil if it has none
-	pause                      *pausedGroup   // nil if it has none
+	schedule                   *apijson.GroupSchedule // nil if it has none
+	pause                      *apijson.PausedGroup   // nil if it has none
 	newest, unfinished, failed []run
 	owed                       []run // the newest that a finding counts
 	late                       lateItems
@@ -127,9 +128,9 @@ func (e *explanation) aboutScheduleOfGroup(g groupState) {
 	default:
 		e.addFinding("group-schedule", noAdvice, "Group %q has its own schedule: %s", g.name, sentence(s.InWords))
 	}
-	if len(g.newest) > 0 && slices.Contains([]string{"succeeded", "canceled", "terminated"}, g.newest[0].Status) {
+	if len(g.newest) > 0 && isAmong(g.newest[0].Status, []string{"succeeded", "canceled", "terminated"}) {
 		x := g.newest[0]
-		e.addFinding(x.Status, noAdvice, "Its newest run ended at %s: %s", e.command.formatTime(x.EndedAt), sentence(outcomeText(x)))
+		e.addFinding(string(x.Status), noAdvice, "Its newest run ended at %s: %s", e.command.formatTime(x.EndedAt), sentence(outcomeText(x)))
 	}
 }
 

@@ -61,15 +61,15 @@ func (e *explanation) aboutRun(ctx context.Context, a *api, x run) error {
 	switch {
 	case !x.Final:
 		e.aboutUnfinished(x)
-	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced" && !x.Dismissed:
+	case isAmong(x.Status, unsuccessful) && x.Reason != "replaced" && !x.Dismissed:
 		e.addFinding("failed", repair.advice(afterFix, x.ID, ""), "%s %s: %s%s", subject, failureVerb(x), sentence(reasonOf(x)), expiryNote(x))
 		e.findings[len(e.findings)-1].Output = x.lastLines()
 	case x.isLateItem() && !x.Dismissed:
-		e.addFinding(x.Status, noAdvice, "%s %s", subject, lateItemText(x))
+		e.addFinding(string(x.Status), noAdvice, "%s %s", subject, lateItemText(x))
 	case x.neverRan() && !x.Dismissed && x.Reason != "depth" && x.Reason != "max_runs":
-		e.addFinding(x.Status, repair.advice("to run it now: ", x.ID, ""), "%s never ran: %s", subject, sentence(outcomeText(x)))
+		e.addFinding(string(x.Status), repair.advice("to run it now: ", x.ID, ""), "%s never ran: %s", subject, sentence(outcomeText(x)))
 	default:
-		e.addFinding(x.Status, noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
+		e.addFinding(string(x.Status), noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
 	}
 	last := &e.findings[len(e.findings)-1]
 	last.Execution = x.ID
@@ -111,7 +111,7 @@ func (e *explanation) aboutUnfinished(x run) {
 		e.addBlocker("capacity", "wait, or raise Options.Concurrency, or Options.PayloadMemory for large payloads", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
-			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
+			"%s waits for others with the concurrency key %q.", subject, valueOf(e.job.Definition.Concurrency).Key)
 	case x.Waiting == "group_rate":
 		e.addBlocker("group-rate", "wait, or raise Concurrency.RatePerGroup", "%s waits: that group has used up its rate.", subject)
 	case x.Waiting == "paused" && x.Group != "" && !e.job.State.Paused:
@@ -126,7 +126,7 @@ func (e *explanation) aboutUnfinished(x run) {
 		e.addBlocker("overlap", noAdvice, "%s waits until the one before it has ended.", subject)
 	case x.Sleeping:
 		e.addFinding("sleeping", noAdvice, "%s sleeps until %s, %s.", subject, e.command.formatTime(x.ReadyAt), fromNow(x.ReadyAt))
-	case x.lastAttempt().wasCutOff():
+	case wasCutOff(x.lastAttempt()):
 		e.addFinding("retry", retryAdvice, "%s was interrupted in attempt %d. The next is %s.", subject, x.Attempt, dueText(x.ReadyAt))
 	case x.Error != "":
 		e.addFinding("retry", retryAdvice, "%s has another attempt %s. Attempt %d ended with: %s", subject, dueText(x.ReadyAt), x.Attempt, sentence(firstLine(x.Error)))

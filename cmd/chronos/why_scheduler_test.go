@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
@@ -56,7 +57,7 @@ func TestWhichFindingsHinderEachJob(t *testing.T) {
 		{findings.SchedulerError, "a", true}, {findings.NotReady, "a", true}, {findings.NoRoom, "b", true}, {findings.DiskFull, "a", true},
 		{findings.DiskFull, "b", false}, {findings.BackupTaken, "a", false}, {findings.BackupOverdue, "a", false},
 	} {
-		if got := s.isHinderedBy(finding{Code: string(c.code), Subject: subject{Node: c.node}}); got != c.want {
+		if got := s.isHinderedBy(finding{Code: string(c.code), Subject: apijson.Subject{Node: c.node}}); got != c.want {
 			t.Errorf("%s of node %s: %t", c.code, c.node, got)
 		}
 	}

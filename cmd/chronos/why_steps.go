@@ -6,16 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-// step is a step that a run has finished, or a sleep that it has begun.
-type step struct {
-	Name   string    `json:"name"`
-	At     time.Time `json:"at"`
-	Until  time.Time `json:"until,omitzero"` // of a sleep
-	Failed bool      `json:"failed,omitempty"`
-	Error  string    `json:"error,omitempty"`
-}
+	"github.com/chronos-go/chronos/internal/apijson"
+)
 
 // withSteps adds the steps to a run that comes from a list. Lists leave out steps, so it reads the run again.
 func (a *api) withSteps(ctx context.Context, x run) (_ run, err error) {
@@ -28,8 +21,11 @@ func (a *api) withSteps(ctx context.Context, x run) (_ run, err error) {
 // setTimeline lets a finding show the steps and attempts of a run. It leaves out attempts that tell no more than the
 // run's error.
 func (f *finding) setTimeline(x run) {
-	f.Steps = x.Steps
-	hasOtherError := func(a attempt) bool { return a.Error != "" && a.Error != x.Error }
+	f.Steps = slices.Clone(x.Steps)
+	for i := range f.Steps {
+		f.Steps[i].Unhandled = false // --json has only what the time line shows
+	}
+	hasOtherError := func(a apijson.Attempt) bool { return a.Error != "" && a.Error != x.Error }
 	if len(x.Steps) > 0 || slices.ContainsFunc(x.Attempts, hasOtherError) {
 		f.attempts = x.Attempts
 	}
@@ -42,7 +38,7 @@ type moment struct {
 	isFailedStep bool
 }
 
-func (c *command) momentOfStep(s step) moment {
+func (c *command) momentOfStep(s apijson.Step) moment {
 	text := fmt.Sprintf("%q", s.Name)
 	if !s.Until.IsZero() {
 		text += ", a sleep until " + c.formatTime(s.Until)
@@ -57,10 +53,10 @@ func (c *command) momentOfStep(s step) moment {
 }
 
 // momentOfAttempt returns the end of an attempt.
-func momentOfAttempt(a attempt) moment {
+func momentOfAttempt(a apijson.Attempt) moment {
 	outcome := failureVerb(run{Status: a.Status})
 	switch {
-	case a.wasCutOff():
+	case wasCutOff(a):
 		outcome = "was interrupted"
 	case a.Status == "pending":
 		outcome = "stopped, to go on later"
@@ -72,7 +68,7 @@ func momentOfAttempt(a attempt) moment {
 
 // timelineLines returns the newest steps, sleeps and ends of attempts in the order of time, ready to print. It keeps older
 // steps that have failed, because the cause of a run's failure may be there.
-func (c *command) timelineLines(steps []step, attempts []attempt) []string {
+func (c *command) timelineLines(steps []apijson.Step, attempts []apijson.Attempt) []string {
 	var moments []moment
 	for _, s := range steps {
 		moments = append(moments, c.momentOfStep(s))
