@@ -42,6 +42,7 @@ func TestUserWithOwnJobs(t *testing.T) {
 		if out := i.want(0, "status"); !strings.Contains(out, "not shown to you") {
 			t.Errorf("the status does not say that it is partial:\n%s", out)
 		}
+		i.says(exitDone, "runs --key k", "Retention may have removed") // the server tells that only of all jobs or of one
 		if j, err := i.s.Get(t.Context(), "hr/payroll"); err != nil || j.State.Triggers != 1 {
 			t.Errorf("the other job has %d triggers (%v)", j.State.Triggers, err)
 		}
