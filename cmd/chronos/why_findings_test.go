@@ -105,6 +105,18 @@ func TestWhyOfAGroupThatSharesAFinding(t *testing.T) {
 	})
 }
 
+func TestForgottenPausesConcernOnlyTheirGroups(t *testing.T) {
+	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
+		for _, group := range []string{"ann", "bob"} {
+			b.says(exitDone, "pause book --group "+group)
+			b.book(chronos.TriggerRequest{Group: group}, "held")
+		}
+		time.Sleep(time.Hour)
+		b.says(exitDone, "why book --group ann", "2 groups of job book have been paused")
+		b.says(exitDone, "why book --group eve", "!paused")
+	})
+}
+
 func TestWhyOfJobsThatShareAFinding(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
