@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -120,14 +121,31 @@ func TestBodiesAsSent(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		for _, c := range []struct{ name, body, media, field, reason string }{
 			{"a byte-order mark", "\ufeff{\"definition\": {\"handler\": \"ok\", \"description\": \"M\u00fcller\"}}", "", "", ""},
-			{"Latin-1 that says so", "{\"definition\": {\"handler\": \"ok\", \"description\": \"M\xfcller\"}}", "application/json; charset=ISO-8859-1", "", ""},
-			{"Latin-1 that does not", "{\"definition\": {\"handler\": \"ok\", \"description\": \"M\xfcller\"}}", "", "body", "is not UTF-8 (at byte 50)"},
+			{"UTF-8 that says so", `{"definition": {"handler": "ok", "description": "Müller"}}`, `application/json;charset="UTF-8"`, "", ""},
+			{"ASCII that says so", `{"definition": {"handler": "ok", "description": "M\u00fcller"}}`, "application/json; charset=us-ascii", "", ""},
+			{"a name without its underscore", `{"definition": {"handler": "ok", "maxRuns": 1}}`, "", "definition.maxRuns", "is not a field of this call"},
+			{"UTF-16", "\xff\xfe{\x00}\x00", "", "body", "is not UTF-8 (at byte 0)"},
+			{"Latin-1", "{\"definition\": {\"handler\": \"ok\", \"description\": \"M\xfcller\"}}", "", "body", "is not UTF-8 (at byte 50)"},
 			{"single quotes", `{"definition": {"handler": 'ok'}}`, "", "body", "is not JSON (at byte 27)"},
 			{"typographic quotes", `{"definition": {"handler": “ok”}}`, "", "body", "is not JSON (at byte 27)"},
 			{"a missing comma", `{"definition": {"handler": "ok" "priority": 1}}`, "", "body", "is not JSON (at byte 32)"},
 			{"half a character", `{"definition": {"handler": "ok", "description": "\ud83d"}}`, "", "definition.description", "has half a character"},
 			{"a name in two cases", `{"definition": {"handler": "ok"}, "Definition": {"handler": "ok"}}`, "", "Definition", "appears twice"},
-			{"Windows-1252", "{\"definition\": {\"\x80\xfc\x9f\": 1}}", "application/json; charset=windows-1252", "definition.€üŸ", "field of this call"},
+			{"half a character in a name", `{"definition": {"handler": "ok", "labels": {"\udc00": ""}}}`, "", "definition.labels", "has half a character"},
+			{"a label twice", `{"definition": {"handler": "ok", "labels": {"a/b": "", "a/b": ""}}}`, "", "definition.labels.a/b", "appears twice"},
+			{"a name twice after a payload", `{"definition": {"payload_json": {}, "handler": "ok", "handler": "ok"}}`, "", "definition.handler", "appears twice"},
+			{"a label twice after a payload", `{"definition": {"payload_json": {}, "labels": {"a": "", "a": ""}}}`, "", "definition.labels.a", "appears twice"},
+			{"half a character after a payload", `{"definition": {"payload_json": {}, "handler": "\ud83d"}}`, "", "definition.handler", "has half a character"},
+			{"two values", `{"definition": {"handler": "ok"}} {}`, "", "body", "has something behind its JSON value"},
+			{"an end that is missing", `{"definition": {"handler": "ok"`, "", "body", "is cut off"},
+			{"only spaces", ` `, "", "body", "is cut off"},
+			{"a list", `[]`, "", "body", "is a list where an object is wanted"},
+			{"a text for a switch", `{"definition": {"remove_after": "true"}}`, "", "definition.remove_after", "is a text where true or false is wanted"},
+			{"a switch for a duration", `{"definition": {"timeout": false}}`, "", "definition.timeout", "is true or false where a text is wanted"},
+			{"a text in a list of numbers", `{"definition": {"webhook": {"retry_codes": [404, "410"]}}}`, "", "definition.webhook.retry_codes[1]", "is a text where a number is wanted"},
+			{"a huge number", `{"definition": {"priority": 99999999999999999999}}`, "", "definition.priority", "is out of range"},
+			{"a huge fraction", `{"definition": {"retry": {"multiplier": 1e999}}}`, "", "definition.retry.multiplier", "is out of range"},
+			{"a word for a duration", `{"definition": {"timeout": "soon"}}`, "", "definition.timeout", "is not a duration"},
 			{"a name twice", `{"definition": {"handler": "ok"}, "definition": {"handler": "ok"}}`, "", "definition", "appears twice"},
 			{"a name twice within", `{"definition": {"handler": "ok", "retry": {"initial": "1s", "initial": "2s"}}}`, "", "definition.retry.initial", "appears twice"},
 			{"a number with a point", `{"definition": {"handler": "ok", "priority": 10.0}}`, "", "definition.priority", "is not a whole number"},
@@ -147,6 +165,39 @@ func TestBodiesAsSent(t *testing.T) {
 		}
 		p := r.call("POST", base+"/jobs/job:backfill", `{"from": "2020-01-01T00:00:00", "to": "2021-01-01T00:00:00"}`).problem(http.StatusBadRequest, codeInvalid, "from")
 		equal(t, "detail", p.Detail, "from needs RFC 3339, as in 2026-01-02T15:04:05Z")
+	})
+}
+
+// A Go struct without tags, or an object of PowerShell, has names in another case than openapi.json.
+func TestNamesInAnotherCase(t *testing.T) {
+	var body apijson.Trigger
+	if err := jsonv2.Unmarshal([]byte(`{"Group": "g", "AT": "2030-01-02T03:04:05,5Z"}`), &body, bodyOptions); err != nil {
+		t.Fatal(err)
+	}
+	equal(t, "group and time", body.Group+" "+body.At.Format(time.RFC3339Nano), "g 2030-01-02T03:04:05.5Z")
+}
+
+func TestOtherCharsetsAreRefused(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, charset := range []string{"ISO-8859-1", "windows-1252", "utf-16"} {
+			p := r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "Content-Type", "application/json; charset="+charset).
+				problem(http.StatusUnsupportedMediaType, codeMediaType, "")
+			equal(t, "detail", p.Detail, `the charset "`+charset+`" is not supported; encode the body as UTF-8, and send Content-Type: application/json`)
+		}
+	})
+}
+
+func TestRefusedBodyIsNotQuoted(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, definition := range []string{
+			`{"timeout": "4711"}`, `{"priority": "4711"}`, `{"priority": 4711.5}`, `{"priority": 471100000000000000000}`,
+			`{"webhook": {"bearer": 4711}}`, `{"webhook": {"bearer": "\ud83d4711"}}`, `{"webhook": {"bearer": "\u471-4711"}}`,
+		} {
+			answer := r.call("PUT", base+"/jobs/job", `{"definition": `+definition+`}`).want(http.StatusBadRequest)
+			if strings.Contains(string(answer.body), "471") {
+				t.Errorf("%s: got %s", definition, answer.body)
+			}
+		}
 	})
 }
 

@@ -20,8 +20,11 @@ func withLongText(t reflect.Type, text string) (values []any) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+	if t == reflect.TypeFor[json.RawMessage]() {
+		return []any{text}
+	}
 	switch kindFor(t) {
-	case "an object":
+	case '{':
 		values = append(values, map[string]any{text: "x"})
 		if t.Kind() == reflect.Map {
 			return append(values, map[string]any{"x": text})
@@ -34,7 +37,7 @@ func withLongText(t reflect.Type, text string) (values []any) {
 			}
 		}
 		return values
-	case "a list":
+	case '[':
 		for _, v := range withLongText(t.Elem(), text) {
 			values = append(values, []any{v})
 		}

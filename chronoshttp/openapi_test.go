@@ -207,7 +207,7 @@ func (b *builder) schema(t reflect.Type) object {
 		return object{"type": "string", "format": "date-time"}
 	case reflect.TypeFor[[]byte]():
 		return object{"type": "string", "format": "binary"}
-	case rawType:
+	case reflect.TypeFor[json.RawMessage]():
 		return object{}
 	case reflect.TypeFor[apijson.Duration]():
 		return object{"type": "string", "pattern": `^-?0?([0-9.]+(ns|us|µs|ms|s|m|h))+$`, "examples": []string{"1m30s"}}

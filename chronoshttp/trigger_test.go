@@ -72,11 +72,12 @@ func TestPayloadAsJSON(t *testing.T) {
 		equal(t, "shown", *j.Definition.Payload, `["of the","job"]`)
 		for body, want := range map[string]string{
 			`{"payload_json": {"id": 12345678901234567890, "to": "<a>", "To": [1.50, null]}, "note": "n"}`: `{"id":12345678901234567890,"to":"<a>","To":[1.50,null]}`,
-			`{"payload_json": "text"}`:                  `"text"`,
-			`{"payload_json": false}`:                   `false`,
-			`{"payload_json": null}`:                    `["of the","job"]`,
-			`{"payload_json": null, "payload": "text"}`: `text`,
-			`{"payload": "{\"id\": 7}"}`:                `{"id": 7}`,
+			`{"payload_json": {"a": 1, "a": "\ud83d"}}`:                                                    `{"a":1,"a":"\ud83d"}`,
+			`{"payload_json": "text"}`:                                                                     `"text"`,
+			`{"payload_json": false}`:                                                                      `false`,
+			`{"payload_json": null}`:                                                                       `["of the","job"]`,
+			`{"payload_json": null, "payload": "text"}`:                                                    `text`,
+			`{"payload": "{\"id\": 7}"}`:                                                                   `{"id": 7}`,
 		} {
 			equal(t, body, *decode[apijson.Execution](r.call("POST", base+"/jobs/job:trigger?wait=1s", body).want(http.StatusAccepted)).Output, "got "+want)
 		}
