@@ -340,7 +340,7 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 		}
 	}
 	narrowing := c.Scope.Narrowing
-	add(q.ID != "" || c.Scope.Execution != "", "one execution")
+	add(q.ID != "", "one execution")
 	add(q.Job != "", "job "+q.Job)
 	add(q.Kind != "", "kind "+q.Kind)
 	add(!q.Labels.isZero(), "labels "+q.Labels.String())

@@ -233,7 +233,7 @@ func (s *Scheduler) selectFailuresInRow(ctx context.Context, scope bridge.Scope,
 	if err != nil || !selected.SelectsWholeJob() || !selected.Statuses.HasAll(failedStatuses) {
 		return nil, err
 	}
-	if scope.Execution != "" || !scope.Narrowing.KeepsUnrepaired() {
+	if !scope.Narrowing.KeepsUnrepaired() {
 		return nil, nil
 	}
 	if err := s.commits.CatchUp(ctx); err != nil {
@@ -293,9 +293,6 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	for row, err := range s.rowsInScope(ctx, c.Scope, selected) {
 		if err != nil {
 			return nil, err
-		}
-		if id := c.Scope.Execution; id != "" && id != row.ID {
-			continue
 		}
 		isNewer, err := newer.Has(row.Exec, row.Record)
 		if err != nil {

@@ -1,7 +1,5 @@
 // Package bridge has what the project's other modules, such as chronoshttp, need of a scheduler beyond its public
 // API. [Of] reaches into a scheduler, and a [Scope] restricts its public calls.
-//
-// Those modules may be older than this one, so a name in this package never changes or goes.
 package bridge
 
 import (
@@ -31,7 +29,7 @@ type Bridge struct {
 	// state of a cluster that has lost its majority. But if the node is only cut off, the backup lacks acknowledged
 	// writes, so it must not replace another backup.
 	BackupOwnState func(context.Context, io.Writer) error
-	// Reschedule changes the schedule of a group to what [EditedSchedule] makes of a text, and returns the former
+	// Reschedule changes the schedule of a group to what [EditedScheduleOf] makes of a text, and returns the former
 	// schedule. With a nil payload, the group keeps its own. It returns ErrNotFound if the group has no schedule.
 	Reschedule func(ctx context.Context, job, group, text string, payload []byte, drop ...string) (former string, err error)
 	// CountLateRuns returns how many runs RedriveAll makes of a record that never ran, unless Job.MaxRuns stops it. from

@@ -17,7 +17,7 @@ type Effect int
 
 // The effects.
 const (
-	EffectUnknown  Effect = iota // the scheduler may have forgotten a copy, or an older node may have served one
+	EffectUnknown  Effect = iota // the scheduler may have forgotten a copy
 	EffectNone                   // no copy has changed anything
 	EffectBegun                  // a copy has changed something, or was about to
 	EffectFinished               // a copy has completed the work of Requests.Once

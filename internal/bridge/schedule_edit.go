@@ -11,11 +11,6 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// EditedSchedule is EditedScheduleOf for older modules, which name no group.
-func EditedSchedule(old, text string) (schedule.Builder, error) {
-	return EditedScheduleOf("job", "group", old, text, nil, time.Now())
-}
-
 // EditedScheduleOf returns the schedule that a text means for a group whose schedule is old. It keeps the zone of old, and
 // the options that choose its days, unless the text has others or drop names them. The error says what cannot be kept.
 // The result carries the mistakes of the text itself.

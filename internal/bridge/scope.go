@@ -24,9 +24,6 @@ type Scope struct {
 	Narrowing Narrowing
 	// Payloads selects the payloads in which Executions, CountExecutions, ErrorGroups and the bulk calls look for Query.Payload.
 	Payloads PayloadFilter
-	// Execution is the ID of the only execution that the bulk calls may change. Earlier releases of chronoshttp set it
-	// in place of Query.ID.
-	Execution string
 	// FailedSteps gives each redrive of RedriveAll the option of that name.
 	FailedSteps bool
 	// FirstGroup is the name at which PausedGroups begins, so that a page does not read the groups before it.

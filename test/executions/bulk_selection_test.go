@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -56,7 +55,7 @@ func TestCancelAllOfWhatStartsMeanwhile(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "job", Overlap: chronos.OverlapAllowAll})
 		r.MustPut(chronos.Job{ID: "retries", Handler: "fails", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: true}})
 		r.Start()
-		slowly := caution.OnlyJobs(r.Ctx, func(string) (bool, error) { time.Sleep(time.Minute); return true, nil })
+		slowly := onlyJobs(r.Ctx, func(string) (bool, error) { time.Sleep(time.Minute); return true, nil })
 		pending := []chronos.Status{chronos.StatusPending}
 		for key, c := range map[string]struct {
 			statuses []chronos.Status
@@ -84,7 +83,7 @@ func TestCancelAllAtAnOlderLevel(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "job", Handler: "late"})
 		r.Start()
 		x := r.MustTrigger("job", chronos.TriggerRequest{})
-		starts := caution.OnlyJobs(r.Ctx, func(string) (bool, error) {
+		starts := onlyJobs(r.Ctx, func(string) (bool, error) {
 			r.MustHandleAs("late", rig.Busy(time.Hour))
 			time.Sleep(time.Second)
 			wantStatus(r, chronos.StatusRunning, x)
@@ -130,7 +129,7 @@ func TestCallsSelectOnlyAllowedJobs(t *testing.T) {
 		}
 		r.StopRun()
 		only := func(otherwise error, job string) context.Context {
-			return caution.OnlyJobs(r.Ctx, func(asked string) (bool, error) {
+			return onlyJobs(r.Ctx, func(asked string) (bool, error) {
 				if asked == job {
 					return true, nil
 				}

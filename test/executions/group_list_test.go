@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -73,7 +72,7 @@ func TestGroupsNameWhatBlocksThem(t *testing.T) {
 			wantGroups(r, chronos.GroupQuery{Limit: 1}, large)
 			wantGroups(r, chronos.GroupQuery{Job: "sync"}, queue, other)
 			r.Must(r.Pause(r.Ctx, "sync", ""))
-			r.Ctx = caution.OnlyJobs(r.Ctx, func(job string) (bool, error) { return job == "sync", nil })
+			r.Ctx = onlyJobs(r.Ctx, func(job string) (bool, error) { return job == "sync", nil })
 			wantGroups(r, chronos.GroupQuery{Limit: 2}, queue+", paused", other+", paused")
 		})
 	}

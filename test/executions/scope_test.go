@@ -14,7 +14,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -37,7 +36,6 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"SkipsSchedule", bridge.Scope{SkipsSchedule: everySchedule}, "Simulate"},
 		{"Narrowing", bridge.Scope{Narrowing: bridge.Narrowing{Replaced: &yes}}, "Executions CountExecutions ErrorGroups" + bulk},
 		{"Payloads", bridge.Scope{Payloads: func(string, string) (bool, error) { return false, nil }}, ""}, // see TestPayloadFilter
-		{"Execution", bridge.Scope{Execution: "another"}, bulk},
 		{"FirstGroup", bridge.Scope{FirstGroup: "z"}, "PausedGroups"},
 		{"RepeatAge", bridge.Scope{RepeatAge: 24 * time.Hour}, "Trigger TriggerAll"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups TriggerAll(duplicate)"},
@@ -63,6 +61,11 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 	if n := reflect.TypeFor[bridge.Scope]().NumField(); len(fields) != n {
 		t.Errorf("the table has %d of the %d fields", len(fields), n)
 	}
+}
+
+// onlyJobs returns a context whose calls see only the jobs that a filter allows.
+func onlyJobs(ctx context.Context, allows bridge.JobFilter) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.Jobs = allows })
 }
 
 // answersInScope returns the answers of a new scheduler, by the names of the calls. Each call that writes has
@@ -184,31 +187,4 @@ func TestScopeKeepsTheLevel(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Earlier releases of chronoshttp restrict a call in several steps, and each step must keep the others.
-func TestNamesOfOlderModulesSetTheScope(t *testing.T) {
-	t.Parallel()
-	want := bridge.Scope{
-		KeepLevel: true, Execution: "x", FirstGroup: "g", RepeatAge: time.Second,
-		Narrowing: ledger.Narrowing{AwaitsRetry: true}, Bounds: &ledger.Bounds{}, Passed: &ledger.Detour{},
-	}
-	ctx := caution.OnlyJobs(t.Context(), func(string) (bool, error) { return false, nil })
-	ctx = caution.KeepLevel(ctx)
-	ctx = caution.OnlyExecution(ctx, want.Execution)
-	ctx = caution.GroupsFrom(ctx, want.FirstGroup)
-	ctx = caution.Repeating(ctx, want.RepeatAge)
-	ctx = ledger.Narrow(ctx, want.Narrowing)
-	ctx = ledger.WithBounds(ctx, want.Bounds)
-	ctx = ledger.WithDetour(ctx, want.Passed)
-	want.Bounds.Selected = 7 // they set this bound after they have made the context
-
-	got := bridge.ScopeOf(ctx)
-	if got.Jobs == nil {
-		t.Error("the filter of jobs is lost")
-	}
-	got.Jobs = nil
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
 }
