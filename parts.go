@@ -29,6 +29,9 @@ import (
 // through closures.
 func (s *Scheduler) makeParts() {
 	s.commits = &commit.Log{Node: func() *raftfsm.Node { return s.node }, Now: s.now, Clustered: s.options.Cluster != nil, Invalid: invalid}
+	if tell := s.options.hooks.WithNode; tell != nil {
+		tell(s.commits.Node)
+	}
 	s.fillBridge()
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{

@@ -19,6 +19,8 @@ type Hooks struct {
 	ShareOnFakeClock bool
 	// Raft adjusts the configuration of the node, just before it is opened.
 	Raft func(*raftfsm.Config)
+	// WithNode gets a function that returns the node, once New has opened it.
+	WithNode func(node func() *raftfsm.Node)
 	// Clock replaces the wall clock.
 	Clock *Clock
 	// Process makes the scheduler a simulated process.
