@@ -8,8 +8,7 @@
 #
 # ChronosFinding pages once for each kind of work, whatever the codes of its critical findings are,
 # and however many nodes report them. Warnings give one ticket for each kind, unless they are on the
-# list. An alert has no kind if its findings are about nodes, or if the node's release lacks
-# chronos_kind_findings.
+# list. An alert has no kind if its findings are about nodes.
 #
 # ChronosRestarting cannot tell a crash from a deployment that keeps the instance's name. Raise its
 # number if you deploy that often.
@@ -27,11 +26,6 @@ groups:
               ) > 0
               # Kinds that wait for the same slots share one finding, which names them in turns.
               or max by (namespace, kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
-              # A node of an older release reports no kinds. After its upgrade, its page lasts until that of a kind fires.
-              or on (namespace, code, severity) max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))
-              or max by (namespace, code, severity) (last_over_time(chronos_findings{severity="critical"}[5m]))
-                and on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind=""}
-                unless on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind!=""}
             ) and on (namespace, code, severity)
               (max by (namespace, code, severity) (last_over_time(chronos_findings[2m])) or max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))) > 0
             # The entries of the list raise no alert.

@@ -32,11 +32,6 @@ groups:
               ) > 0
               # Kinds that wait for the same slots share one finding, which names them in turns.
               or max by (namespace, kind, code, severity) (max_over_time(chronos_kind_findings{code=~"capacity|concurrency-key"}[10m])) > 0
-              # A node of an older release reports no kinds. After its upgrade, its page lasts until that of a kind fires.
-              or on (namespace, code, severity) max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))
-              or max by (namespace, code, severity) (last_over_time(chronos_findings{severity="critical"}[5m]))
-                and on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind=""}
-                unless on (namespace) ALERTS{alertname="ChronosFinding", alertstate="firing", severity="page", kind!=""}
             ) and on (namespace, code, severity)
               (max by (namespace, code, severity) (last_over_time(chronos_findings[2m])) or max by (namespace, code, severity) (last_over_time(chronos_findings[5m]))) > 0
             # The entries of the list raise no alert.
@@ -151,7 +146,7 @@ groups:
           summary: "most attempts of kind {{ $labels.kind }} fail: chronos retry --all --status pending --dry-run shows the errors"
       - alert: ChronosLate
         expr: |
-          # The histogram has all webhooks as one handler. From feature level 6 on, their hosts take its place.
+          # The histogram has all webhooks as one handler. Where the kinds are counted, their hosts take its place.
           label_replace(max by (namespace, kind) (last_over_time(chronos_kind_lateness_p99_seconds{kind=~"webhook:.*"}[4m])) > 10, "handler", "webhook", "", "")
           or on (namespace, handler) label_replace(
             1 - sum by (namespace, handler) (

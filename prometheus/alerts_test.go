@@ -28,8 +28,8 @@ const troubleFrom = 20
 // symptoms are gauges, with their values while all is well, and in trouble. Together with counters, they fire every
 // rule but those about the interruptions themselves.
 var symptoms = map[string][2]int{
-	`chronos_findings{code="hung",severity="critical",`: {0, 1},
-	`chronos_jobs_overdue{`:                             {0, 1}, `chronos_job_failures_in_a_row{job_id="x",`: {2, 3},
+	`chronos_findings{code="hung",severity="critical",`: {0, 1}, `chronos_kind_findings{code="hung",severity="critical",`: {0, 1},
+	`chronos_jobs_overdue{`: {0, 1}, `chronos_job_failures_in_a_row{job_id="x",`: {2, 3},
 	`chronos_kind_unrepaired_failures{kind="x",`: {0, 60}, `chronos_kind_backlog_age_seconds{kind="x",waiting="paused",`: {0, 4000},
 	`chronos_queue_age_seconds{waiting="room",`: {1, 400}, `chronos_queue_length{waiting="nobody",`: {0, 1},
 	`chronos_attempts_stuck{`: {0, 1}, `chronos_ready{`: {1, 0}, `chronos_stopped{`: {0, 1},

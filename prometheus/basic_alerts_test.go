@@ -85,20 +85,13 @@ func basicStories() map[string]story {
 			warning(total("a", "capacity")): "1x15", warning(ofKind("a", "capacity", "mail")): "1 0x9", warning(ofKind("a", "capacity", "sync")): "_ 1x14",
 			onList("capacity", "mail"): "1 0x9", onList("capacity", "sync"): "_ 1x14",
 		}, nil},
-		"a warning of a release without the list": {samples{
+		"a warning that is not on the list": {samples{
 			warning(total("a", "hung")): "1x15", warning(ofKind("a", "hung", "mail")): "1x15",
 		}, minutes{finding("mail"): 11}},
-		"nodes disagree, miss scrapes, or lack the metric of kinds": {samples{
+		"nodes disagree, or miss scrapes": {samples{
 			total("a", "hung"): "1x6 stale _x3 1x4", ofKind("a", "hung", "mail"): "1x6 stale _x3 1x4",
 			total("b", "hung"): "0x11 1 0 1 0", ofKind("b", "hung", "mail"): "_x12 1 0 1 0",
-			total("old", "hung"): "1x15",
 		}, minutes{finding("mail"): 11}},
-		"only a node without the metric of kinds has the finding": {samples{
-			total("a", "hung"): "0x15", ofKind("a", "hung", "mail"): "0x9", total("old", "hung"): "1x15",
-		}, minutes{withoutKind: 11}},
-		"an upgrade while the alert fires": {samples{
-			total("a", "hung"): "1x15", ofKind("a", "hung", "mail"): "_x7 1x8",
-		}, minutes{withoutKind: 8, finding("mail"): 4}},
 		"one of two findings has no kind": {samples{
 			total("a", "hung"): "2x15", ofKind("a", "hung", "mail"): "1x15", ofKind("a", "hung", ""): "1x15",
 		}, minutes{withoutKind: 11, finding("mail"): 11}},

@@ -267,7 +267,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, kind: mail}
             exp_annotations: {runbook_url: "https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#pause-a-job-or-a-customer", summary: "somebody has paused work of kind mail, and the oldest has waited for 1h 1m 0s"}
-  - interval: 1m # below feature level 6, kinds have no series for capacity and keys
+  - interval: 1m # while kinds are being counted, they have no series for capacity and keys
     input_series:
       - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="overlap"}', values: '0+60x20'}
       - {series: 'chronos_queue_age_seconds{instance="a", waiting="overlap"}', values: '0+60x20'}
@@ -385,6 +385,7 @@ tests:
     input_series:
       - {series: 'chronos_ready{job="shop", instance="a"}', values: '1x9 0'}
       - {series: 'chronos_findings{job="shop", instance="a", code="not-running", severity="critical"}', values: '0x9 1'}
+      - {series: 'chronos_kind_findings{job="shop", instance="a", code="not-running", severity="critical"}', values: '_x10 1'}
       - {series: 'chronos_findings{job="shop", instance="b", code="not-running", severity="critical"}', values: '_x11 0x14'}
       - {series: 'chronos_ready{job="shop", instance="b"}', values: '_x11 1x14'}
       - {series: 'chronos_ready{job="billing", instance="c"}', values: '1x40'}
