@@ -14,7 +14,7 @@ func backfillJob(c *call) error {
 	req := chronos.BackfillRequest{
 		From: body.From, To: body.To, Overlap: body.Overlap, Key: c.r.Header.Get("Idempotency-Key"), Note: body.Note, DryRun: body.DryRun,
 	}
-	if !body.DryRun && !body.Track { // Backfill needs no record of progress, so it also works during an upgrade
+	if !body.DryRun && !body.Track { // the answer then has no ID
 		n, err := c.sched().Backfill(c.ctx, c.id, req)
 		if err != nil {
 			return err

@@ -2,7 +2,6 @@ package chronoshttp
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 
 	"github.com/chronos-go/chronos"
@@ -21,10 +20,6 @@ func listChanges(c *call) error {
 		return c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: cmp.Or(after.ID, c.param("cursor")), Limit: n})
 	}
 	for change, err := range readOn(limit+1, list) {
-		if errors.Is(err, chronos.ErrConflict) {
-			out.Recorded = false // the cluster is below feature level 4, and records no changes
-			break
-		}
 		if err != nil {
 			return err
 		}

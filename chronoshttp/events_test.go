@@ -260,7 +260,7 @@ func TestEventsStatus(t *testing.T) {
 // TestEventsContinue: a stream goes on after the last event that its reader has seen.
 func TestEventsContinue(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
-		r.put(chronos.Job{ID: "a", PauseAfterFailures: 1}) // raises the feature level
+		r.put(chronos.Job{ID: "a"})
 		first := r.listen("/events", nil)
 		equal(t, "first", first.names(), "status")
 		text := first.text.String()

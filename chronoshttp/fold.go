@@ -22,7 +22,7 @@ func (c *call) unfolded(fold int, after string) (jobs []chronos.Job, ok bool, er
 		return nil, false, nil
 	}
 	kinds, err := c.sched().Kinds(c.ctx)
-	if errors.Is(err, chronos.ErrConflict) { // the feature level has no kinds
+	if errors.Is(err, chronos.ErrConflict) { // the kinds are still being counted
 		return nil, false, nil
 	}
 	small := slices.DeleteFunc(slices.Clone(kinds), func(k chronos.Kind) bool { return k.Jobs > fold })

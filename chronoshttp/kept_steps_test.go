@@ -49,19 +49,3 @@ func TestRedriveManyWithFailedSteps(t *testing.T) {
 		equal(t, "statuses", [2]chronos.Status{r.statusOf(order.ID), r.statusOf(later.ID)}, [2]chronos.Status{chronos.StatusSucceeded, chronos.StatusFailed})
 	})
 }
-
-func TestFailedStepsNeedTheirLevel(t *testing.T) {
-	upgraded(t, func(t *testing.T, r *rig) {
-		r.handle("fails", func(context.Context, chronos.Execution) error { return errors.New("boom") })
-		r.put(chronos.Job{ID: "a", Handler: "fails"})
-		x := r.triggerAll("a", chronos.TriggerRequest{})[0]
-		const redrive = "/executions:redrive?job=a&failed_steps=true"
-		p := r.call("POST", base+redrive, nil, "Chronos-Keep-Level", "true").problem(http.StatusConflict, codeRaisesLevel, "")
-		if p.Level == nil || p.Level.To != 9 || p.Level.Cause != "RedriveOptions.FailedSteps" {
-			t.Errorf("the refusal has the level %+v", p.Level)
-		}
-		equal(t, "level and attempts after the refusal", [2]int{r.s.Status().Level, r.executionOf(x).Attempt}, [2]int{2, 1})
-		equal(t, "redriven", r.changed(redrive), 1)
-		equal(t, "level", r.s.Status().Level, 9)
-	})
-}

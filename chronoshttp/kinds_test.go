@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // fillGroup gives a group of a job some items.
@@ -136,8 +137,10 @@ func TestWaitingGroups(t *testing.T) {
 	})
 }
 
-func TestKindsBelowTheirLevel(t *testing.T) {
-	upgraded(t, func(t *testing.T, r *rig) {
+func TestKindsWhileTheyAreBeingCounted(t *testing.T) {
+	removeIndexes := testrig.Unindexed(t)
+	open(t, func(t *testing.T, r *rig) {
+		removeIndexes()
 		r.put(chronos.Job{ID: "a"})
 		r.put(chronos.Job{ID: "b"})
 		for _, path := range []string{"/kinds", "/activity", "/jobs?kind=ok", "/jobs?kind=ok&paused=true", "/jobs?kind=ok&failing=true", "/jobs:summary?kind=ok&failing=true", "/executions?kind=ok"} {

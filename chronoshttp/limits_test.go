@@ -64,7 +64,7 @@ func TestStatusJoinsManyKeys(t *testing.T) {
 	equal(t, "beyond it", show(1), "h 2 9; old 4 0; (2 other keys) 9 2; ")
 }
 
-// Above the limit, a caller who has asked for no sample gets one, with marks that older callers know, too.
+// Above the limit, a caller who has asked for no sample gets one, and the answer says that it is not complete.
 func TestSimulationAboveTheLimit(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.h.limits.simulated = 10

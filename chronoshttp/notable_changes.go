@@ -2,7 +2,6 @@ package chronoshttp
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 	"net/http"
 	"slices"
@@ -45,10 +44,6 @@ func listNotableChanges(c *call) error {
 		changes = c.foldedChanges(q)
 	}
 	for change, err := range changes {
-		if errors.Is(err, chronos.ErrConflict) {
-			out.Recorded = false
-			break
-		}
 		if err != nil {
 			return renameField(renameField(err, "NotableChangeQuery.After", "cursor"), "NotableChangeQuery.Kinds", "kind")
 		}

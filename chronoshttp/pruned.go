@@ -1,7 +1,6 @@
 package chronoshttp
 
 import (
-	"errors"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -11,10 +10,6 @@ import (
 // addPruned adds to a page the time up to which retention may have removed executions of the query.
 func (c *call) addPruned(out *apijson.Executions, q chronos.Query) (err error) {
 	out.PrunedUpTo, err = c.sched().PrunedUpTo(c.ctx, q)
-	if errors.Is(err, chronos.ErrConflict) { // the feature level does not record it
-		out.PrunedUnknown = true
-		return nil
-	}
 	if err == nil && !c.mayLearnPruned(q.Job) {
 		out.PrunedUpTo = time.Time{}
 		out.PrunedUnknown = true

@@ -100,18 +100,6 @@ func TestChangesShowTheOldSchedule(t *testing.T) {
 	})
 }
 
-func TestRescheduleKeepsTheLevel(t *testing.T) {
-	upgraded(t, func(t *testing.T, r *rig) {
-		r.put(chronos.Job{ID: "digest", Handler: "ok"})
-		r.schedule("ann", "@daily", "news")
-		r.reschedule("@hourly")
-		equal(t, "payload", r.payloadOfAnn(), "news")
-		equal(t, "level", r.s.Status().Level, 7)
-		changes := decode[apijson.NotableChanges](r.get(base + "/changes:notable"))
-		equal(t, "change", changes.Items[0].Selection, `was "@daily", set to "@hourly"`)
-	})
-}
-
 func TestRescheduleUndoesNoConcurrentChange(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "digest", Handler: "ok"})

@@ -134,11 +134,11 @@ var jobRoutes = []route{
 var kindRoutes = []route{
 	{
 		method: "GET", path: base + "/kinds", action: ActionRead, name: "listKinds", status: http.StatusOK, result: apijson.Kinds{}, run: listKinds, query: []param{paramSync},
-		doc: "List the kinds of work, with their backlogs and counts; the caller must be allowed to read all jobs. 409 below feature level 6",
+		doc: "List the kinds of work, with their backlogs and counts; the caller must be allowed to read all jobs. 409 while Chronos is still counting, after an upgrade or a restore",
 	},
 	{
 		method: "GET", path: base + "/activity", action: ActionRead, name: "listActivity", status: http.StatusOK, result: apijson.Periods{}, run: listActivity,
-		doc: "Count outcomes, backlog and times for each step of a period; the caller must be allowed to read all jobs. 409 below feature level 6",
+		doc: "Count outcomes, backlog and times for each step of a period; the caller must be allowed to read all jobs. 409 while Chronos is still counting, after an upgrade or a restore",
 		query: []param{
 			paramKind,
 			{name: "last", kind: "string", doc: "how far back, such as 24h; at most 168h, by default 1h"},

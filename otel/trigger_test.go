@@ -2,7 +2,6 @@ package chronosotel_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -27,43 +26,32 @@ func request(t *testing.T, id byte) (context.Context, trace.SpanContext) {
 	return trace.ContextWithSpanContext(t.Context(), span), span.WithRemote(true)
 }
 
-// Each attempt links to the call that has triggered it, also after a restart. Below feature level 6 none does.
+// Each attempt links to the call that has triggered it, also after a restart.
 func TestAttemptLinksToItsTrigger(t *testing.T) {
-	for _, level := range []uint32{5, 6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			upgrade := rig.PlayOlder(t, level, "one")
-			synctest.Test(t, func(t *testing.T) {
-				spans, opts := tracetest.NewInMemoryExporter(), chronos.Options{Node: "one", Dir: t.TempDir()}
-				open(t, spans, chronosotel.Options{}, opts).close()
-				upgrade("one")
-				n := open(t, spans, chronosotel.Options{}, opts)
-				n.put(chronos.Job{ID: "job", Handler: "h", Overlap: chronos.OverlapAllowAll, Retry: chronos.Retry{MaxAttempts: 2}})
-				want := triggerInAllWays(t, n)
-				if got := n.Status().Level; got != int(level) {
-					t.Errorf("level %d", got)
-				}
-				n.close()
+	synctest.Test(t, func(t *testing.T) {
+		spans, opts := tracetest.NewInMemoryExporter(), chronos.Options{Node: "one", Dir: t.TempDir()}
+		n := open(t, spans, chronosotel.Options{}, opts)
+		n.put(chronos.Job{ID: "job", Handler: "h", Overlap: chronos.OverlapAllowAll, Retry: chronos.Retry{MaxAttempts: 2}})
+		want := triggerInAllWays(t, n)
+		n.close()
 
-				n = open(t, spans, chronosotel.Options{}, opts)
-				defer n.close()
-				n.handle("h", rig.Fail)
-				n.run()
-				time.Sleep(time.Minute)
-				got := attempts(spans)
-				if len(got) != 2*len(want) {
-					t.Fatalf("%d spans", len(got))
-				}
-				for _, s := range got {
-					call := want[attr(s, "chronos.execution.id")]
-					links := slices.DeleteFunc(s.Links, func(l sdktrace.Link) bool { return !l.SpanContext.IsRemote() }) // the attempt before
-					if call.IsValid() && level == 6 && (len(links) != 1 || !links[0].SpanContext.Equal(call)) ||
-						(!call.IsValid() || level < 6) && len(links) > 0 || s.Parent.IsValid() {
-						t.Errorf("links %+v, want %+v", links, call)
-					}
-				}
-			})
-		})
-	}
+		n = open(t, spans, chronosotel.Options{}, opts)
+		defer n.close()
+		n.handle("h", rig.Fail)
+		n.run()
+		time.Sleep(time.Minute)
+		got := attempts(spans)
+		if len(got) != 2*len(want) {
+			t.Fatalf("%d spans", len(got))
+		}
+		for _, s := range got {
+			call := want[attr(s, "chronos.execution.id")]
+			links := slices.DeleteFunc(s.Links, func(l sdktrace.Link) bool { return !l.SpanContext.IsRemote() }) // the attempt before
+			if call.IsValid() && (len(links) != 1 || !links[0].SpanContext.Equal(call)) || !call.IsValid() && len(links) > 0 || s.Parent.IsValid() {
+				t.Errorf("links %+v, want %+v", links, call)
+			}
+		}
+	})
 }
 
 // triggerInAllWays returns the span that belongs to each execution.

@@ -29,7 +29,7 @@ function fromAddress() {
 export function changesPage() {
   const f = fromAddress();
   let rows = pageSize; let turn = 0;
-  const error = h('div'); const notice = h('div'); const list = h('div', { id: 'changelist' });
+  const error = h('div'); const list = h('div', { id: 'changelist' });
   const again = () => update().catch(complainIn(error));
   const tabs = views.map(([view, label]) => h('button', { type: 'button', 'data-view': view || 'all', on: { click: () => choose({ view }) } }, label));
   const until = h('input', { type: 'datetime-local', id: 'until', value: f.until, on: { change: () => choose({ until: until.value }) } });
@@ -47,14 +47,10 @@ export function changesPage() {
     tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i][0] === f.view));
     until.parentElement.hidden = !kind;
     const to = f.until && new Date(Date.parse(f.until) + 59_999).toISOString(); // the field has whole minutes
-    const notable = kind && await most('/changes:notable', { kind, to, fold: !f.view }, rows);
-    const isNotable = notable?.first.recorded;
-    const found = isNotable ? notable : await most('/changes', {}, rows);
+    const isNotable = Boolean(kind);
+    const found = await (isNotable ? most('/changes:notable', { kind, to, fold: !f.view }, rows) : most('/changes', {}, rows));
     if (mine !== turn) return; // the filter has changed since
     swap(error);
-    filter.hidden = Boolean(notable) && !isNotable;
-    swap(notice, filter.hidden && h('div', { class: 'notice warn' }, h('p', { class: 'strong' }, 'Deployments and bulk actions are not recorded yet'),
-      'That begins at feature level 6, when all nodes have run this release for seven days, so that you can still go back. Until then, this page lists the changes of each job.'));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show older')
       : `These are the newest ${rowBound.toLocaleString('en')}.${isNotable ? ' Choose a time to see earlier ones.' : ''}`;
     swap(list, found.items.length ? table('Changes, newest first', ['When', { name: 'What', class: 'most' }, 'By', 'Note'], found.items.map(isNotable ? notableRow : jobRow), { class: 'ledger' }) : empty('No changes'),
@@ -62,7 +58,7 @@ export function changesPage() {
       isNotable && !found.more && h('p', { class: 'more faint note' }, 'Chronos keeps the newest 5,000 changes of each kind. Those from before feature level 6 are only listed job by job.'));
   }
 
-  return { title: 'Changes', error, update, node: h('div', null, h('h1', null, 'Changes'), error, notice, filter, h('section', { class: 'card' }, list)) };
+  return { title: 'Changes', error, update, node: h('div', null, h('h1', null, 'Changes'), error, filter, h('section', { class: 'card' }, list)) };
 }
 
 const row = (c, what) => [when(c.at), what, c.actor ? h('span', { class: 'item' }, c.actor) : dash(), c.note ? h('span', { class: 'words' }, c.note) : dash()];

@@ -172,7 +172,6 @@ async function backfillsOf(job, after) {
 // changesOf shows who changed, paused and resumed a job, and the newest restore if the job is older.
 async function changesOf(job, restored) {
   const list = await get(`/changes${query({ job, limit: 20 })}`);
-  if (!list.recorded) return empty('Not recorded yet', 'The cluster records changes once all of its nodes have run this release for seven days.');
   if (!list.items.length) return empty('No changes');
   const before = restored ? list.items.findIndex((c) => Date.parse(c.at) < Date.parse(restored.at)) : -1;
   if (before >= 0) list.items.splice(before, 0, { kind: 'restored', at: restored.at, note: h('span', null, 'from the backup of ', at(restored.backup)) });

@@ -3,12 +3,10 @@
 import { count, failures, now, span } from './dom.js';
 import { get } from './api.js';
 
-const countedFrom = 6; // the feature level
-
 // counted reports whether the caller gets /kinds and /activity, which have the work of all jobs.
-export const counted = (status) => !status.partial && status.level >= countedFrom;
+export const counted = (status) => !status.partial;
 
-// ifCounted calls read, which requests /kinds or /activity. It returns null if the counts are not available, as during an upgrade.
+// ifCounted calls read, which requests /kinds or /activity. It returns null if the counts are not available, as after an upgrade or a restore.
 export const ifCounted = async (status, read) => (counted(status) ? read().catch((e) => { if (e.status === 409) return null; throw e; }) : null);
 
 export const readKinds = (status) => ifCounted(status, async () => (await get('/kinds')).items);
@@ -16,8 +14,7 @@ export const readKinds = (status) => ifCounted(status, async () => (await get('/
 // whyNotCounted says why a page has only what the history has kept.
 export function whyNotCounted(status) {
   if (status.partial) return 'You may read only some jobs, and a handler may have others.';
-  if (status.level >= countedFrom) return 'After the upgrade, Chronos is still sorting the jobs by handler.';
-  return `Kinds of work are counted from feature level ${countedFrom} on, and the cluster uses ${status.level}.`;
+  return 'After an upgrade or a restore, Chronos is still sorting the jobs by handler.';
 }
 
 // isLarge reports whether a kind has so many jobs that the first page treats them as one, as /jobs:scheduled does.

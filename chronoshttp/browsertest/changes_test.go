@@ -41,11 +41,6 @@ func TestChangesAcrossJobs(t *testing.T) {
 	b.has("#changelist", "Paused digest/99")
 	b.visit(executionPage(items[0].ID))
 	b.has("main", "Canceled by")
-
-	b.rewrite("/changes:notable", `{ recorded: false, items: [], next_cursor: undefined }`)
-	b.visit("changes")
-	b.has(".notice.warn", "not recorded yet")
-	b.has("#changelist", "Paused digest/99")
 	b.quiet()
 }
 

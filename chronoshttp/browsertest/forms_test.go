@@ -34,12 +34,13 @@ var formImages = flag.String("forms", "", "the directory for screenshots of each
 // markup is a text that must stay one.
 const markup = `<img src=x onerror=alert(1)><b>bold</b>`
 
-// desk is a browser in Berlin with the dashboard of a scheduler that has just been upgraded, and runs nothing.
+// desk is a browser in Berlin with the dashboard of a scheduler that has just been upgraded to the next release, and runs nothing.
 type desk struct {
 	*browser
 	s        *chronos.Scheduler
 	server   *httptest.Server
 	viewer   atomic.Bool
+	newField atomic.Value             // a string: the field for which each write needs the next feature level
 	obstacle atomic.Pointer[obstacle] // in the way of events
 }
 
@@ -50,7 +51,7 @@ func TestForms(t *testing.T) {
 		name string
 		test func(*testing.T, *desk)
 	}{
-		{"feature level", askBeforeLevelRises}, // first: later parts raise the level
+		{"feature level", askBeforeLevelRises},
 		{"create with the keyboard", createWithKeyboard}, {"errors at their fields", errorsAtFields}, {"edit keeps the rest", editKeepsTheRest},
 		{"concurrent edit", concurrentEdit}, {"delete", deleteJob}, {"backfill", startBackfill}, {"move", moveTrigger},
 		{"ids", reachEveryID}, {"behind a middleware", pollBehindMiddleware}, {"behind a proxy", pollBehindProxy}, {"viewer", viewerGetsNoForms},
@@ -71,11 +72,12 @@ func TestForms(t *testing.T) {
 func newDesk(t *testing.T) *desk {
 	d := &desk{browser: newBrowser(t)}
 	upgraded := chronos.Options{Dir: t.TempDir(), Logger: quiet}
-	older := upgraded
-	testhook.Of(&older).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level4 }
-	s, err := chronos.New(older)
+	s, err := chronos.New(upgraded)
 	d.must(err)
 	d.must(s.Close())
+	d.newField.Store("")
+	testhook.Of(&upgraded).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level + 1 }
+	testhook.Of(&upgraded).NeedsNextLevel = func() string { return d.newField.Load().(string) }
 	d.s, err = chronos.New(upgraded)
 	d.must(err)
 	t.Cleanup(func() { _ = d.s.Close() })
@@ -453,17 +455,17 @@ func viewerGetsNoForms(t *testing.T, d *desk) {
 }
 
 func askBeforeLevelRises(t *testing.T, d *desk) {
-	d.visit("overview")
-	d.has("#kept", "counted from feature level 6 on, and the cluster uses 4")
+	inUse := d.s.Status().Level
 	d.put(chronos.Job{ID: "a", Handler: "h"})
 
 	x, err := d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{})
 	d.must(err)
 	d.must(d.s.Cancel(t.Context(), x.ID))
+	d.newField.Store("Job.Future")
 	d.visit("executions?stage=other")
 	d.click("#all")
 	d.click("#dialog-confirm")
-	d.has("#level", "RedriveAll")
+	d.has("#level", "Job.Future")
 	d.keys(kb.Escape)
 	d.has("#bulk", "Nothing was changed")
 
@@ -471,17 +473,17 @@ func askBeforeLevelRises(t *testing.T, d *desk) {
 	d.button("Pause a")
 	d.click("#dialog-all")
 	d.click("#dialog-confirm")
-	d.has("#level", "from 4 to 5")
+	d.has("#level", fmt.Sprintf("from %d to %d", inUse, inUse+1))
 	d.inspect("level")
 	d.keys(kb.Enter) // the focus is on the harmless button
 	d.has("#dialog", "you can still go back")
-	if d.s.Status().Level != 4 || d.job("a").State.Paused {
+	if d.s.Status().Level != inUse || d.job("a").State.Paused {
 		t.Fatal("the user has declined, and the change was made")
 	}
 	d.click("#dialog-confirm")
 	d.click("#level [type=submit]")
 	d.dialogClosed()
-	if d.s.Status().Level != 5 || !d.job("a").State.HoldsAll {
+	if d.s.Status().Level != inUse+1 || !d.job("a").State.HoldsAll {
 		t.Error("the user has agreed, and the change was not made")
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestStepsOfASleepingExecution(t *testing.T) {
@@ -55,11 +53,7 @@ func payout(ctx context.Context, x chronos.Execution) (failure error) {
 
 func TestRedriveFailedSteps(t *testing.T) {
 	b := newBrowser(t)
-	older := chronos.Options{Dir: t.TempDir()}
-	testhook.Of(&older).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 }
-	s := newSingle(t, older, nil)
-	s.must(s.Close())
-	s = newSingle(t, chronos.Options{Dir: older.Dir}, map[string]chronos.Handler{"payout": payout})
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{"payout": payout})
 	s.put(chronos.Job{ID: "payout", Handler: "payout"})
 	x := s.trigger("payout", chronos.TriggerRequest{})[0]
 	b.open(s.base, executionPage(x.ID))
@@ -79,14 +73,6 @@ func TestRedriveFailedSteps(t *testing.T) {
 	b.has("#dialog", "not both")
 	b.click("#dialog-over")
 	b.click("#dialog-confirm")
-	b.has("#level", "RedriveOptions.FailedSteps raises the feature level from 8 to 9")
-	b.click("#level [type=button]")
-	b.has("#dialog", "Nothing was changed")
-	if level := s.Status().Level; level != 8 {
-		t.Fatalf("the user has declined, and the level is %d", level)
-	}
-	b.click("#dialog-confirm")
-	b.click("#level [type=submit]")
 	b.dialogClosed()
 	b.has(".head", "succeeded")
 }

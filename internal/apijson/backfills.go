@@ -13,7 +13,7 @@ type Backfill struct {
 	Overlap chronos.Overlap `json:"overlap,omitempty" doc:"default buffer_all: one after the other"`
 	Note    string          `json:"note,omitempty" doc:"kept with the executions"`
 	DryRun  bool            `json:"dry_run,omitempty" doc:"create nothing, and answer with the due times"`
-	Track   bool            `json:"track,omitempty" doc:"answer with an ID, and count how the executions end; needs feature level 4, from which on all backfills are counted"`
+	Track   bool            `json:"track,omitempty" doc:"answer with the ID of the backfill, under which it counts how its executions end"`
 }
 
 // Backfilled is the answer to a backfill.

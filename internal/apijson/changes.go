@@ -19,7 +19,7 @@ type JobChange struct {
 
 // Changes is a page of changes of jobs.
 type Changes struct {
-	Recorded   bool        `json:"recorded" doc:"false: changes are recorded from feature level 4 on, and the cluster does not use that yet"`
+	Recorded   bool        `json:"recorded" doc:"always true"`
 	Items      []JobChange `json:"items" doc:"newest first"`
 	NextCursor string      `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
@@ -46,7 +46,7 @@ type NotableChange struct {
 
 // NotableChanges is a page of notable changes.
 type NotableChanges struct {
-	Recorded   bool            `json:"recorded" doc:"false: they are recorded from feature level 6 on, and the cluster does not use that yet"`
+	Recorded   bool            `json:"recorded" doc:"always true"`
 	Items      []NotableChange `json:"items" doc:"newest first"`
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }

@@ -100,7 +100,7 @@ type Executions struct {
 	NextCursor string      `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 
 	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none since feature level 6"`
-	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is left out: the cluster does not use feature level 6 yet, or the caller may not read all jobs and names no existing one"`
+	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is left out: the caller may not read all jobs and names no existing one"`
 
 	PayloadsHidden bool `json:"payloads_hidden,omitempty" doc:"the parameter payload has left out jobs whose payloads the caller may not read"`
 }
@@ -108,7 +108,7 @@ type Executions struct {
 // Redrive is the body of a redrive.
 type Redrive struct {
 	StartOver   bool `json:"start_over,omitempty" doc:"remove its checkpoint or steps, and start from the beginning; by default it continues from there"`
-	FailedSteps bool `json:"failed_steps,omitempty" doc:"repeat all steps that have failed, even one whose fallback has succeeded; needs feature level 9; excludes start_over"`
+	FailedSteps bool `json:"failed_steps,omitempty" doc:"repeat all steps that have failed, even one whose fallback has succeeded; excludes start_over"`
 }
 
 // Followers is a page of the executions that follow another one.

@@ -53,7 +53,7 @@ type ScheduledAll struct {
 type Reschedule struct {
 	Group         string          `json:"group" doc:"its name"`
 	Schedule      string          `json:"schedule" doc:"in the text form of https://github.com/chronos-go/chronos/blob/main/docs/schedules.md; a text that names no time zone keeps that of the group, and gets 400 if the group's schedule has several"`
-	Payload       *string         `json:"payload,omitempty" doc:"a new payload, if it is text; empty: the job's; default: the group keeps its payload. Below feature level 8, the call writes that payload back, so it can overwrite one that the program stores at the same moment"`
+	Payload       *string         `json:"payload,omitempty" doc:"a new payload, if it is text; empty: the job's; default: the group keeps its payload"`
 	PayloadJSON   json.RawMessage `json:"payload_json,omitempty" doc:"the same as any JSON value: what a function of chronos.Define decodes"`
 	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"the same if it is no text"`
 	Drop          []string        `json:"drop,omitempty" doc:"the options to remove. Unless the text has other values, the group keeps from, until and except, and with a cron expression also short, every, business-day, roll, holidays and not. 400 if it cannot keep one"`

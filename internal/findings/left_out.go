@@ -164,7 +164,7 @@ func (l *look) checkDropped(j *job) {
 }
 
 // passOmission reports whether the query index alone clears a due time that never ran. The index of owed work has those
-// that count whatever their schedule has done since, but only from feature level 8 on.
+// that count whatever their schedule has done since, but only records from format 8 on.
 func (l *look) passOmission(status store.Status, e store.IndexEntry) bool {
 	if !isOfSchedule(e.Position) {
 		return false

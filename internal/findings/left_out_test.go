@@ -60,7 +60,7 @@ func TestDueTimesThatNeverRan(t *testing.T) {
 		s.job("other", &def{Schedule: "@hourly"}).run(0).skip().owe()
 		s.want(day, dropped+", dropped other (warning)").says("2 due times")
 	})
-	rule(t, "a record of an older release is owed by the present policy", func(s *state) {
+	rule(t, "a record from below format 8 is owed by the present policy", func(s *state) {
 		j := billing(s)
 		j.run(0).skip()[0].Obligation = store.Obligation_OBLIGATION_UNKNOWN
 		j.run(hour).succeed(0)

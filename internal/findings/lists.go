@@ -26,7 +26,7 @@ const (
 func (l *look) lists() []list {
 	index, err := l.r.QueryIndex()
 	l.noteRead(err)
-	if !index.GetComplete() { // as below feature level 5
+	if !index.GetComplete() { // it is still being built
 		return []list{l.allJobs(), l.allExecutions(), l.groups(), l.pausedGroups()}
 	}
 	dayAgo := l.now - int64(recentFor)

@@ -205,7 +205,7 @@ func TestWhatHasExpired(t *testing.T) {
 		}, false},
 		"a run":                                {func(s *state) batch { return daily(s, 0).run(0).fail(0) }, true},
 		"a run that was owed before an edit":   {func(s *state) batch { return daily(s, 0).run(0).fail(0).owe() }, false},
-		"an owed run from an older release":    {func(s *state) batch { return daily(s, store.Misfire_MISFIRE_ALL).run(0).fail(0) }, false},
+		"an owed run from below format 8":      {func(s *state) batch { return daily(s, store.Misfire_MISFIRE_ALL).run(0).fail(0) }, false},
 		"an item of a job whose runs are owed": {func(s *state) batch { return daily(s, store.Misfire_MISFIRE_ALL).item(0).fail(0) }, true},
 		"a due time from before MisfireAll":    {func(s *state) batch { return daily(s, store.Misfire_MISFIRE_ALL).run(0).skip() }, true},
 	} {

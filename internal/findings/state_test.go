@@ -32,7 +32,7 @@ type state struct {
 	places    *store.Places // of the concurrency key "key"
 	lastToken uint64
 	lastWrite time.Duration
-	unindexed bool         // the state has no query index and no kinds, as below feature level 5
+	unindexed bool         // the state has no query index and no kinds, as before they are built
 	store     *store.Store // nil until the first look
 }
 

@@ -35,10 +35,10 @@ func ParsePosition(text string) Position {
 	return Position{n, uint32(c)}
 }
 
-// NewestPosition returns the position of the newest event of a state, and a zero one below feature level 4.
+// NewestPosition returns the position of the newest event of a state, and a zero one if it has none.
 func NewestPosition(a *store.Applied) Position { return Position{a.GetEvents(), a.GetEventsCheck()} }
 
-// PositionOf returns the position of a change. It is zero below feature level 4.
+// PositionOf returns the position of a change.
 func PositionOf(c raftfsm.Change) Position { return Position{c.Number, c.Check} }
 
 // Event is a change that a reader has not seen. If Gap is set, it is not a change: some that came

@@ -50,7 +50,7 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 }
 
 // beganUnderSchedule reports whether the group of an execution had a schedule at its first attempt. g is the present one, or
-// nil. Below feature level 9, only g can tell that for an item.
+// nil. For an item that began below format 9, only g can tell that.
 func beganUnderSchedule(x *store.Execution, g *store.GroupSchedule) bool {
 	isOlder := g != nil && !g.Removed && g.CreatedAt <= x.CreatedAt
 	return store.IsGroupRun(x) || x.ScheduleCreatedAt != 0 || isOlder

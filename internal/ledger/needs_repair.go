@@ -21,7 +21,7 @@ func (o *Obligations) NeedsRepair(r *store.Reader, job, exec string, x *store.Ex
 	case HasFailed(x):
 		return o.failureNeedsRepair(r, exec, x)
 	case x.Reason == store.Reason_REASON_MAX_RUNS && x.Group == "" && o.debtor.Definition.Misfire != store.Misfire_MISFIRE_ALL:
-		return false, nil // an older release records that under every policy
+		return false, nil // records up to format 9 may have this reason under every policy
 	case store.NeverRan(x):
 		return o.omissionNeedsRepair(r, exec, x)
 	case x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP:
@@ -84,16 +84,13 @@ func (o *Obligations) failureNeedsRepair(r *store.Reader, exec string, x *store.
 		return !backfilled.Has(x.Due), err
 	}
 	st := o.debtor.State
-	stateKnowsRuns := def.Parallel == 0 && !def.EveryNode && r.Applied().GetLevel() >= levelWithRepairedRuns
+	stateKnowsRuns := def.Parallel == 0 && !def.EveryNode
 	if stateKnowsRuns && x.EndedAt < cmp.Or(st.RunsRepairedUntil, st.LastSuccess) {
 		return false, nil
 	}
 	later, err := o.hasLaterRun(r, exec, x)
 	return !later, err
 }
-
-// levelWithRepairedRuns is the feature level from which a job's state tells the success of a run from that of an item.
-const levelWithRepairedRuns = 7
 
 // IsRepeatedWork reports whether the next run of a job's own schedule, or after another job, does the work of an
 // unsuccessful execution, too. With Parallel, a trigger may be an item even without a payload.

@@ -72,7 +72,7 @@ func (o *Obligations) readJob(r *store.Reader, id string) error {
 	return err
 }
 
-// ofOlderRecord judges a record from below feature level 8 by the present state.
+// ofOlderRecord judges a record from below format 8 by the present state.
 func (o *Obligations) ofOlderRecord(r *store.Reader, x *store.Execution) (store.Obligation, error) {
 	owes, err := o.scheduleOwes(r, x)
 	if err != nil {
@@ -98,8 +98,8 @@ func (o *Obligations) scheduleOwes(r *store.Reader, x *store.Execution) (bool, e
 	return store.Owes(def, g.GetTiming().GetSchedule(), g.GetTiming().GetFixedDelay()), err
 }
 
-// mayBeOnPurpose reports whether the program may have asked to leave out the due times of an older record. That does not
-// say who has paused its group, so only a pause of the whole job rules it out.
+// mayBeOnPurpose reports whether the program may have asked to leave out the due times of a record from below format 8.
+// That does not say who has paused its group, so only a pause of the whole job rules it out.
 func (o *Obligations) mayBeOnPurpose(r *store.Reader, x *store.Execution) (bool, error) {
 	if x.Group == "" || x.Reason != store.Reason_REASON_PAUSED {
 		return x.Reason == store.Reason_REASON_REQUEST, nil

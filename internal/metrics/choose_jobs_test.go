@@ -13,7 +13,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/metrics"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func many(prefix string, n int, like chronos.Job) (jobs []chronos.Job) {
@@ -59,11 +58,14 @@ func TestChoose(t *testing.T) {
 			selector: wanted.Labels, want: "map[z:2]",
 		},
 	} {
-		for _, level := range []uint32{raftfsm.Level4, raftfsm.Level5} {
-			t.Run(fmt.Sprintf("%s/level %d", name, level), func(t *testing.T) {
-				rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
+		for _, indexed := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/indexed=%t", name, indexed), func(t *testing.T) {
+				removeIndexes := rig.Unindexed(t)
 				synctest.Test(t, func(t *testing.T) {
 					s := running(t)
+					if !indexed {
+						removeIndexes()
+					}
 					chooser := metrics.NewChooser(s, c.selector, 12)
 					for _, jobs := range c.put {
 						if _, err := s.PutAll(t.Context(), jobs); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // kindsMax is how many kinds have series besides chronos.KindOther. The state machine has the same limit, but
-// only from feature level 6 on.
+// its kinds may still be incomplete.
 const kindsMax = 300
 
 // workByKind has what is known of each kind of work. Its parts come from different searches.

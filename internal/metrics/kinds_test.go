@@ -16,7 +16,6 @@ import (
 	"github.com/chronos-go/chronos/internal/ledger/backlog"
 	"github.com/chronos-go/chronos/internal/metrics"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 const noSeries = -1
@@ -39,11 +38,18 @@ func wantSeries(t *testing.T, all, want map[string]float64) {
 	}
 }
 
-func atLevels(t *testing.T, test func(r *rig.Node, level uint32)) {
-	for _, level := range []uint32{raftfsm.Level5, raftfsm.Level6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
-			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) { test(r, level) })
+// withAndWithoutKinds runs a test on a running node, once while its kinds are not counted yet.
+func withAndWithoutKinds(t *testing.T, test func(r *rig.Node, counted bool)) {
+	for _, counted := range []bool{false, true} {
+		t.Run(fmt.Sprint("counted=", counted), func(t *testing.T) {
+			removeIndexes := rig.Unindexed(t)
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				r.Start()
+				if !counted {
+					removeIndexes()
+				}
+				test(r, counted)
+			})
 		})
 	}
 }
@@ -58,11 +64,10 @@ func enqueue(r *rig.Node, job string, n int, like chronos.TriggerRequest) {
 var retriesLate = chronos.Retry{MaxAttempts: 9, Initial: 24 * time.Hour, NoJitter: true}
 
 func TestPoisonedItemIsBacklog(t *testing.T) {
-	atLevels(t, func(r *rig.Node, level uint32) {
+	withAndWithoutKinds(t, func(r *rig.Node, counted bool) {
 		r.MustHandleAs("book", rig.Fail)
 		r.MustPut(chronos.Job{ID: "bookings", Handler: "book", Retry: retriesLate})
 		r.MustPut(chronos.Job{ID: "export", Handler: "book", Retry: retriesLate, TriggerOverlap: chronos.OverlapQueue})
-		r.Start()
 		enqueue(r, "bookings", 41, chronos.TriggerRequest{Group: "hotel"})
 		time.Sleep(7 * time.Minute)
 		enqueue(r, "export", 3, chronos.TriggerRequest{})
@@ -72,7 +77,7 @@ func TestPoisonedItemIsBacklog(t *testing.T) {
 			"queue_length overlap": 42, "queue_age_seconds overlap": 37 * 60, "queue_length room": 0, "queue_age_seconds room": 0, "queue_length paused": 0,
 			"kind_backlog book overlap": 42, "kind_backlog_age_seconds book overlap": 37 * 60, "kind_backlog book paused": 0,
 		})
-		if level < raftfsm.Level6 { // what is not known must not look like 0
+		if !counted { // what is not known must not look like 0
 			wantSeries(r.T, all, map[string]float64{"kind_backlog book room": noSeries, "kind_retrying book": noSeries, "queue_length instant": noSeries})
 		}
 
@@ -178,14 +183,13 @@ func TestUnfinishedWorkOfKinds(t *testing.T) {
 
 // Failures count for their kind, whichever jobs have series.
 func TestFailuresOfKinds(t *testing.T) {
-	atLevels(t, func(r *rig.Node, _ uint32) {
+	withAndWithoutKinds(t, func(r *rig.Node, _ bool) {
 		r.MustHandleAs("mail", rig.Fail)
 		r.MustHandleAs("report", rig.Succeed)
 		_, err := r.PutAll(r.Ctx, many("digest", 20, chronos.Job{Handler: "mail", Schedule: chronos.Every(time.Minute), MaxRuns: 1}))
 		r.Must(err)
 		r.MustPut(chronos.Job{ID: "again", Handler: "mail", Schedule: chronos.Every(time.Minute)})
 		r.MustPut(chronos.Job{ID: "stale", Handler: "report", SucceedWithin: time.Minute})
-		r.Start()
 		time.Sleep(190 * time.Second)
 		for _, all := range []map[string]float64{scrape(r, nil, 2), scrape(r, nil, -1), scrape(r, chronos.Selector{"no": "job"}, 500)} {
 			wantSeries(r.T, all, map[string]float64{
@@ -197,7 +201,7 @@ func TestFailuresOfKinds(t *testing.T) {
 }
 
 func TestSeriesOfKindsAreBounded(t *testing.T) {
-	atLevels(t, func(r *rig.Node, _ uint32) {
+	withAndWithoutKinds(t, func(r *rig.Node, _ bool) {
 		jobs := many("job", 400, chronos.Job{SucceedWithin: time.Minute})
 		for i := range jobs {
 			jobs[i].Handler = jobs[i].ID

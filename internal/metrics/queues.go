@@ -35,8 +35,8 @@ func ofBacklog(value func(backlog.Part) float64) reader {
 }
 
 // ofQueues returns a reader of the whole backlog, by what it waits for. All concurrency keys share a series, to
-// limit the number of series. The queues for nodes and at keys come from the status, which has them at every
-// feature level. The other causes come from the survey, because the status does not say whether a person has
+// limit the number of series. The queues for nodes and at keys come from the status, which has them even
+// while the kinds are being counted. The other causes come from the survey, because the status does not say whether a person has
 // paused the work.
 func ofQueues(value func(backlog.Part) float64) reader {
 	return func(s *State, report Report) {

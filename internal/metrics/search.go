@@ -6,7 +6,7 @@ import (
 )
 
 // A search is quick if an index answers it and few jobs have its condition. But it may have to read a million
-// jobs: for a selector, below feature level 5, or when all jobs fail. So each search runs in its own goroutine,
+// jobs: for a selector, while the index is being built, or when all jobs fail. So each search runs in its own goroutine,
 // and a slow search neither delays a scrape nor keeps a processor busy.
 const (
 	quickSearch = 250 * time.Millisecond // a search that takes longer is slow

@@ -206,7 +206,7 @@ func (l *Log) logAttemptLost(now time.Time, c *raftfsm.Change) {
 }
 
 // turnsOutAsCause reports whether the newest loss of an execution is its first apart from the other suspects. Without
-// trials, as below feature level 7, the number of losses has to do.
+// trials, as in a record from below format 7, the number of losses has to do.
 func turnsOutAsCause(x *store.Execution) bool {
 	n := len(x.History)
 	if x.TrialWidth == 0 || n < 2 {

@@ -59,8 +59,8 @@ const latenessMinutes = 15
 // Survey has the unfinished work of all kinds.
 type Survey struct {
 	Kinds map[string]Kind
-	// Counted reports whether the state has counts by kind. Without them, as below feature level 6, a Kind has only a
-	// Backlog, and that has only the executions in Lines.
+	// Counted reports whether the state has counts by kind. Without them, as while they are being built, a Kind has
+	// only a Backlog, and that has only the executions in Lines.
 	Counted bool
 }
 

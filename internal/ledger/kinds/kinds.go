@@ -4,21 +4,15 @@ package kinds
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
 // ErrNotCounted says that the state has no complete counts by kind yet.
 var ErrNotCounted = errors.New("work is not counted by kind yet")
-
-// notCounted is ErrNotCounted with its reason.
-type notCounted string
-
-func (n notCounted) Error() string      { return ErrNotCounted.Error() + ": " + string(n) }
-func (notCounted) Is(target error) bool { return target == ErrNotCounted }
 
 // Table has the kinds of work.
 type Table []*store.Kind
@@ -33,11 +27,8 @@ func Read(r *store.Reader) (Table, error) {
 	table := slices.DeleteFunc(rec.GetList(), func(k *store.Kind) bool { return k.Name == "" })
 	table = append(table, &store.Kind{Name: store.OtherKindName, Number: store.OtherKind})
 	slices.SortFunc(table, func(a, b *store.Kind) int { return strings.Compare(a.Name, b.Name) })
-	switch {
-	case r.Applied().GetLevel() < raftfsm.Level6:
-		err = notCounted("that begins with feature level 6 (https://github.com/chronos-go/chronos/blob/main/docs/upgrading.md#feature-levels)")
-	case !rec.GetComplete():
-		err = notCounted("the jobs from before an upgrade or a restore are still being counted")
+	if !rec.GetComplete() {
+		err = fmt.Errorf("%w: the jobs from before an upgrade or a restore are still being counted", ErrNotCounted)
 	}
 	return table, err
 }

@@ -2,7 +2,7 @@
 // already have a record. Nodes start no attempt for those, no bulk repair runs them, and a finding reports only
 // those that are half done.
 //
-// The edit itself changes no execution. So it is atomic, works at each feature level, and can be taken back.
+// The edit itself changes no execution. So it is atomic, and can be taken back.
 package scheduleend
 
 import (
@@ -22,7 +22,7 @@ func OfJob(def *store.Definition) End { return End{last: schedule.EndOf(def.GetS
 // OfGroup returns the end of a group's schedule, which may be nil.
 func OfGroup(g *store.GroupSchedule) End {
 	last := g.GetTiming().GetUntil()
-	if last == 0 { // older releases store only the text
+	if last == 0 { // records up to format 9 may have only the text
 		last = schedule.EndOf(g.GetTiming().GetSchedule())
 	}
 	return End{last, g}
