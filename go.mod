@@ -17,6 +17,7 @@ require (
 	github.com/planetscale/vtprotobuf v0.6.1
 	go.etcd.io/bbolt v1.5.1
 	golang.org/x/sys v0.51.0
+	golang.org/x/text v0.45.0
 	google.golang.org/protobuf v1.36.12
 )
 

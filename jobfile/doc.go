@@ -40,7 +40,7 @@
 // otherwise have no effect. The error has the line and, if possible, the name that was meant.
 // All problems of a file are in one [Error].
 //
-// Files may be UTF-8 or UTF-16, with or without a byte-order mark, and with any line ends. They
+// Files may be UTF-8, or UTF-16 with a byte-order mark, and may have any line ends. They
 // may have up to 64 MiB, nested up to 100 levels deep. Reading takes at most 1 GB of memory. That is
 // enough for 600,000 jobs with an ID, a schedule and a handler; a file that needs more is refused.
 //

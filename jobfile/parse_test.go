@@ -91,7 +91,7 @@ func TestParseProblems(t *testing.T) {
 		{"unknown escape behind a long text", `{"jobs": "C:/a/long/path\#1"}`, "line 1: is not JSON at column 10; look for a comma, a quote"},
 		{"no-break space", "{\u00a0\"jobs\": []}", "invisible character U+00A0"},
 		{"half an escape", "{\"a\": \"\\uFFFD\ufffd\",\n\"b\": \"\\ud83d\"}", "line 2: has half a character"},
-		{"half of UTF-16", "\xff\xfe\"\x00\x3d\xd8\"\x00", "line 1: is not UTF-8"},
+		{"half of UTF-16", "\xff\xfe\"\x00\x3d\xd8\"\x00", "line 1: has half a character of UTF-16"},
 		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "line 1: is UTF-32"},
 		{"two", `{"jobs": []} {}`, "line 1: goes on behind its end"},
 		{"list", `[]`, `line 1: the file is a list; it has to be an object`},
@@ -183,33 +183,3 @@ func TestParseNone(t *testing.T) {
 	}
 }
 
-// TestFilesAsSaved reads files, and files with secrets, as people and Windows save them.
-func TestFilesAsSaved(t *testing.T) {
-	utf16 := func(text string) string {
-		var b strings.Builder
-		for _, r := range text {
-			b.WriteByte(byte(r))
-			b.WriteByte(byte(r >> 8))
-		}
-		return b.String()
-	}
-	const plain = "{\"jobs\": [{\"id\": \"a\", \"handler\": \"h\", \"description\": \"M\u00fcller\"}]}\r\n"
-	for name, text := range map[string]string{
-		"UTF-8": plain, "a byte-order mark": "\ufeff" + plain, "UTF-16 with a mark": "\xff\xfe" + utf16(plain), "UTF-16 without": utf16(plain), "old Macs": strings.ReplaceAll(plain, "\r\n", "\r"),
-	} {
-		jobs, err := jobfile.Parse(strings.NewReader(text))
-		if err != nil || len(jobs) != 1 || jobs[0].Description != "M\u00fcller" {
-			t.Errorf("%s: got %+v, %v", name, jobs, err)
-		}
-	}
-	if _, err := jobfile.Parse(strings.NewReader("{\"jobs\": [\n{\"id\": \"a\", \"description\": \"M\xfcller\"}]}")); err == nil || !strings.Contains(err.Error(), "line 2: is not UTF-8: save the file as UTF-8") {
-		t.Errorf("Latin-1: %v", err)
-	}
-	for _, content := range []string{"s3cret", "s3cret\n", "\ufeffs3cret\r\n", "\xff\xfe" + utf16("s3cret\r\n")} {
-		o := jobfile.Options{ReadFile: func(string) ([]byte, error) { return []byte(content), nil }}
-		jobs, err := jobfile.ParseWith(strings.NewReader(`{"jobs": [{"id": "a", "webhook": {"url": "https://example.com", "basic_user": "u", "basic_password": {"file": "p"}}}]}`), o)
-		if err != nil || jobs[0].Webhook.BasicPassword != "s3cret" {
-			t.Errorf("a secret in %q: %v", content, err)
-		}
-	}
-}

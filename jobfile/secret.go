@@ -77,7 +77,12 @@ func (p located) fromFile() chronos.Secret {
 		p.problem("cannot be read: %v", err)
 		return ""
 	}
-	value := strings.TrimSuffix(strings.TrimSuffix(string(toUTF8(b)), "\n"), "\r")
+	text, problem := toUTF8(b)
+	if problem != nil {
+		p.problem("names the file %.200q, which %s", p.value.Text, problem.Reason)
+		return ""
+	}
+	value := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")
 	if value == "" {
 		p.problem("names the file %.200q, which is empty", p.value.Text)
 	}

@@ -2,12 +2,13 @@ package jobfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"time"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/chronos-go/chronos/internal/schedule"
 )
@@ -16,8 +17,8 @@ import (
 const maxFile = 64 << 20
 
 // ReadText reads a whole file of up to 64 MiB and returns it as UTF-8. It removes a byte-order
-// mark, decodes UTF-16, and converts the line ends of old Macs. Bytes that are not valid UTF-8
-// stay as they are. Use it for formats other than JSON.
+// mark, decodes UTF-16 that begins with one, and converts the line ends of old Macs. Bytes that are not
+// valid UTF-8 stay as they are. Use it for formats other than JSON.
 func ReadText(r io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {
@@ -26,56 +27,54 @@ func ReadText(r io.Reader) ([]byte, error) {
 	if len(b) > maxFile {
 		return nil, fileError(0, 0, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
 	}
-	if bytes.HasPrefix(b, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(b, []byte("\x00\x00\xfe\xff")) {
-		return nil, fileError(1, 1, "is UTF-32; save the file as UTF-8")
+	text, problem := toUTF8(b)
+	if problem != nil {
+		return nil, &Error{Problems: []Problem{*problem}}
 	}
-	return unixLines(toUTF8(b)), nil
+	return unixLines(text), nil
 }
 
 // ParseDuration reads a duration as job files have it: in Go's form (1h30m), or in words (2
 // days, 90 min), or as in ISO 8601 (PT15M). A day has 24 hours.
 func ParseDuration(text string) (time.Duration, error) { return schedule.ParseDuration(text) }
 
-// notUTF8 stands for half a character of UTF-16, so that the check of the encoding finds it.
-const notUTF8 = 0xff
-
-// toUTF8 removes a byte-order mark and converts UTF-16 to UTF-8. JSON and crontabs begin with
-// ASCII, so a zero byte among the first two shows UTF-16 without a mark.
-func toUTF8(b []byte) []byte {
-	var order binary.ByteOrder
+// toUTF8 decodes a file as its byte-order mark says, and removes the mark. A file without one stays as it is.
+func toUTF8(file []byte) ([]byte, *Problem) {
 	switch {
-	case bytes.HasPrefix(b, []byte("\xef\xbb\xbf")):
-		return b[3:]
-	case bytes.HasPrefix(b, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-		b = b[2:]
-	case bytes.HasPrefix(b, []byte("\xfe\xff")):
-		order = binary.BigEndian
-		b = b[2:]
-	case len(b) >= 4 && b[0] != 0 && b[1] == 0 && b[3] == 0:
-		order = binary.LittleEndian
-	case len(b) >= 4 && b[0] == 0 && b[1] != 0 && b[2] == 0:
-		order = binary.BigEndian
-	default:
-		return b
+	case bytes.HasPrefix(file, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(file, []byte("\x00\x00\xfe\xff")):
+		return nil, &Problem{Line: 1, Column: 1, Reason: "is UTF-32; save the file as UTF-8"}
+	case isUTF16WithoutMark(file):
+		return nil, &Problem{Line: 1, Column: 1, Reason: "looks like UTF-16 without a byte-order mark; save the file as UTF-8, or with the mark"}
 	}
-	out := make([]byte, 0, len(b))
-	for len(b) >= 2 {
-		r := rune(order.Uint16(b))
-		b = b[2:]
-		if utf16.IsSurrogate(r) && len(b) >= 2 {
-			if pair := utf16.DecodeRune(r, rune(order.Uint16(b))); pair != utf8.RuneError {
-				r = pair
-				b = b[2:]
-			}
-		}
-		if utf16.IsSurrogate(r) { // half a pair: write an invalid byte, which the parser reports
-			out = append(out, notUTF8)
-			continue
-		}
-		out = utf8.AppendRune(out, r)
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), file)
+	if err != nil {
+		return nil, &Problem{Reason: "cannot be decoded; save the file as UTF-8"}
 	}
-	return out
+	// The decoder turns half a character into U+FFFD, which would silently change a job.
+	if i := bytes.Index(text, []byte("\ufffd")); i >= 0 && !isLossless(file, text) {
+		line, column := lineAndColumn(text, i)
+		return nil, &Problem{Line: line, Column: column, Reason: "has half a character of UTF-16; complete or remove it, and save the file as UTF-8"}
+	}
+	return text, nil
+}
+
+// isUTF16WithoutMark reports whether a file begins with two Latin characters of UTF-16. It only chooses the words of the
+// refusal, since an editor shows nothing wrong with such a file.
+func isUTF16WithoutMark(b []byte) bool {
+	return len(b) >= 4 && (b[0] != 0 && b[1] == 0 && b[3] == 0 || b[0] == 0 && b[1] != 0 && b[2] == 0)
+}
+
+// isLossless reports whether a decoded text has exactly the characters of its file.
+func isLossless(file, text []byte) bool {
+	if bytes.Equal(bytes.TrimPrefix(file, []byte("\ufeff")), text) {
+		return true
+	}
+	order := unicode.BigEndian
+	if file[0] == 0xff {
+		order = unicode.LittleEndian
+	}
+	again, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes(text)
+	return err == nil && bytes.Equal(again, file)
 }
 
 // unixLines converts the line ends of old Macs (a single carriage return), which other programs

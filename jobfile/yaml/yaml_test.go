@@ -198,10 +198,13 @@ func shown(t *testing.T, file, begins string) string {
 
 // TestFilesAsSaved reads files that programs and people write.
 func TestFilesAsSaved(t *testing.T) {
+	widen := func(latin1 string) string { return strings.Join(strings.Split(latin1, ""), "\x00") + "\x00" }
 	for _, c := range []struct{ name, text, want string }{
 		{"JSON of Python", `{"jobs": [{"id": "a", "handler": "h", "description": "\ud83d\ude80 a\/b"}]}`, "🚀 a/b"},
 		{"old Macs", "jobs:\r  - id: a\r    handler: h\r    description: x\r", "x"},
 		{"a byte-order mark and Windows", "\ufeffjobs:\r\n  - id: a\r\n    handler: h\r\n    description: x\r\n", "x"},
+		{"UTF-16 of PowerShell", "\xff\xfe" + widen("jobs:\r\n  - id: a\r\n    handler: h\r\n    description: M\xfcller\r\n"), "M\u00fcller"},
+		{"UTF-16 without a mark", widen("jobs: []\n"), "line 1: looks like UTF-16 without a byte-order mark"},
 		{"a postal code", "jobs:\n  - id: a\n    handler: h\n    payload_json: {dresden: 01067}\n", "line 4: is 01067, a number that begins with 0"},
 		{"a phone number", "jobs:\n  - id: a\n    handler: h\n    payload_json: {phone: 0891234567}\n", "line 4: is 0891234567, a number that begins with 0"},
 		{"a fraction", "jobs:\n  - id: a\n    handler: h\n    description: x\n    payload_json: [0.5, 0, -0.25, 0x1F]\n", "x"},
