@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/base/editdistance"
 )
 
 // maxSuggestions is how many job IDs a message names.
@@ -44,7 +45,7 @@ func (k *Kit) suggestJobs(id string) string {
 	}
 	var all []candidate
 	for _, j := range k.Jobs() {
-		all = append(all, candidate{j.ID, editDistance(strings.ToLower(id), strings.ToLower(j.ID))})
+		all = append(all, candidate{j.ID, editdistance.Between(strings.ToLower(id), strings.ToLower(j.ID))})
 	}
 	if len(all) == 0 {
 		return "there are no jobs: Options.Define and Options.Declare have made none"
@@ -62,31 +63,4 @@ func (k *Kit) suggestJobs(id string) string {
 		text += fmt.Sprintf(" and %d more, less like it (Kit.Jobs has all)", more)
 	}
 	return text
-}
-
-// editDistance returns how many insertions, deletions, replacements and swaps of adjacent bytes
-// turn a into b (Damerau-Levenshtein). row[j] is the distance of a[:i] and b[:j]; last and before
-// are the two previous rows.
-func editDistance(a, b string) int {
-	before := make([]int, len(b)+1)
-	last := make([]int, len(b)+1)
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		before, last, row = last, row, before
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			replaceCost := 1
-			if a[i-1] == b[j-1] {
-				replaceCost = 0
-			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+replaceCost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				row[j] = min(row[j], before[j-2]+1)
-			}
-		}
-	}
-	return row[len(b)]
 }

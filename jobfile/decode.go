@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/base/editdistance"
 	"github.com/chronos-go/chronos/internal/schedule"
 )
 
@@ -140,38 +141,15 @@ func suggest(name string, known fields) string {
 		}
 	}
 	all := slices.Sorted(maps.Keys(known))
+	const maxTypos = 2
+	typed := strings.ToLower(strings.ReplaceAll(name, "-", "_"))
 	for _, k := range all {
-		if editDistance(strings.ToLower(strings.ReplaceAll(name, "-", "_")), k) <= 2 {
+		// The length comes first, because a name may have megabytes.
+		if len(typed) <= len(k)+maxTypos && editdistance.Between(typed, k) <= maxTypos {
 			return fmt.Sprintf("%q was meant, perhaps", k)
 		}
 	}
 	return "it knows " + strings.Join(all, ", ")
-}
-
-// editDistance returns how many letters must be changed, added or removed to turn a into b (the
-// Levenshtein distance). It serves to find typos, so it returns tooFar at once if a is very long or
-// the lengths differ much.
-func editDistance(a, b string) int {
-	const maxLength, maxLengthGap, tooFar = 64, 2, 64
-	if len(a) > maxLength || len(a)-len(b) > maxLengthGap || len(b)-len(a) > maxLengthGap {
-		return tooFar
-	}
-	row := make([]int, len(b)+1) // row[j] is the distance from the letters of a read so far to b[:j]
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			diagonal, row[j+1] = row[j+1], min(row[j]+1, row[j+1]+1, diagonal+cost)
-		}
-	}
-	return row[len(b)]
 }
 
 // mapOf returns a function that reads an object with arbitrary names, such as labels, into to.
