@@ -2,8 +2,7 @@ package jobfile
 
 import (
 	"bytes"
-	"encoding/json"
-	"strings"
+	"encoding/json/jsontext"
 )
 
 const (
@@ -14,13 +13,22 @@ const (
 	maxJobValues = 150_000
 )
 
-// jsonReader converts valid JSON to Values. encoding/json accepts names that occur twice, reports no
-// lines, and makes more garbage than the jobs of a large file take.
+// allowRepeats leaves names that occur twice to the decoder. It reports them together with the other problems of a file,
+// and also in formats other than JSON.
+var allowRepeats = jsontext.AllowDuplicateNames(true)
+
+// tokensOf reads a text in place, without a copy.
+func tokensOf(text []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(text), allowRepeats)
+}
+
+// jsonReader converts the tokens of valid JSON to Values, which know their lines.
 //
 // It hands the items of the list "jobs" to the decoder one by one, and uses their memory again.
 type jsonReader struct {
 	text      []byte
-	at        int // offset of the next byte
+	tokens    *jsontext.Decoder
+	at        int // offset of the token that peek has found
 	line      int
 	lineStart int // offset at which the line begins
 	jobs      *decoder
@@ -48,25 +56,40 @@ func (p *pool[T]) close(begin int) []T {
 // items of its list "jobs" go to the decoder, and the result lacks them. Of a file that is a list, the
 // result has only the kind.
 func parseJSON(text []byte, jobs *decoder) (Value, error) {
-	if !json.Valid(text) {
+	if !jsontext.Value(text).IsValid(allowRepeats) {
 		return Value{}, syntaxError(text)
 	}
-	r := &jsonReader{text: text, line: 1, jobs: jobs}
+	r := &jsonReader{text: text, tokens: tokensOf(text), line: 1, jobs: jobs}
 	if jobs != nil && r.peek() == '[' {
 		return Value{Kind: List, Line: r.line, Column: r.column()}, nil
 	}
 	return r.readValue(0)
 }
 
-// peek moves to the next token, and returns its first byte.
-func (r *jsonReader) peek() byte {
+// peek finds the position of the next token, and returns its kind.
+func (r *jsonReader) peek() jsontext.Kind {
+	r.at = max(r.at, int(r.tokens.InputOffset()))
 	for end := skipSeparators(r.text, r.at); r.at < end; r.at++ {
 		if r.text[r.at] == '\n' {
 			r.line++
 			r.lineStart = r.at + 1
 		}
 	}
-	return r.text[r.at]
+	return r.tokens.PeekKind()
+}
+
+// skip passes a bracket or a brace.
+func (r *jsonReader) skip() {
+	_, _ = r.tokens.ReadToken() // the text is valid
+}
+
+// readText reads a string without its escapes, or another scalar as the file spells it.
+func (r *jsonReader) readText() string {
+	token, _ := r.tokens.ReadToken() // the text is valid
+	if source := r.text[r.at:r.tokens.InputOffset()]; bytes.IndexByte(source, '\\') >= 0 {
+		r.garbage += unescapeGarbage + len(source)
+	}
+	return token.String()
 }
 
 func (r *jsonReader) column() int { return r.at - r.lineStart + 1 }
@@ -96,85 +119,39 @@ func (r *jsonReader) readValue(depth int) (v Value, err error) {
 		v.Items, err = r.readItems(depth)
 	case '"':
 		v.Kind = String
-		v.Text, err = r.readString()
+		v.Text = r.readText()
 	case 'n':
-		v.Text = "null"
-		r.at += len(v.Text)
+		v.Text = r.readText()
 	case 't', 'f':
 		v.Kind = Bool
-		v.Text = r.readWord()
+		v.Text = r.readText()
 	default:
 		v.Kind = Number
-		v.Text = r.readWord()
+		v.Text = r.readText()
 	}
 	return v, err
-}
-
-// readWord reads a number, true or false.
-func (r *jsonReader) readWord() string {
-	begin := r.at
-	for r.at < len(r.text) && strings.IndexByte(" \t\r\n,]}", r.text[r.at]) < 0 {
-		r.at++
-	}
-	return string(r.text[begin:r.at])
-}
-
-// endOfString returns the offset behind the string that begins at i.
-func endOfString(text []byte, i int) int {
-	for i++; text[i] != '"'; i++ {
-		if text[i] == '\\' {
-			i++
-		}
-	}
-	return i + 1
-}
-
-// readString reads a string, and refuses one with half a UTF-16 pair, such as \ud800. encoding/json
-// silently turns that into the replacement character U+FFFD, so the decoded string has more of those
-// than the file spells out.
-func (r *jsonReader) readString() (string, error) {
-	column := r.column()
-	source := r.text[r.at:endOfString(r.text, r.at)]
-	r.at += len(source)
-	if !bytes.ContainsRune(source, '\\') {
-		return string(source[1 : len(source)-1]), nil
-	}
-	r.garbage += unescapeGarbage + len(source)
-	var decoded string
-	if err := json.Unmarshal(source, &decoded); err != nil {
-		return "", fileError(r.line, column, "is not a text that JSON has")
-	}
-	if n := strings.Count(decoded, "\ufffd"); n > 0 {
-		source = bytes.ToLower(source)
-		if n > bytes.Count(source, []byte("\ufffd"))+bytes.Count(source, []byte(`\ufffd`)) {
-			return "", fileError(r.line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
-		}
-	}
-	return decoded, nil
 }
 
 // readItems reads a list, with its brackets.
 func (r *jsonReader) readItems(depth int) ([]Value, error) {
 	begin := len(r.items.open)
-	for r.at++; r.peek() != ']'; {
+	for r.skip(); r.peek() != ']'; {
 		item, err := r.readValue(depth + 1)
 		if err != nil {
 			return nil, err
 		}
 		r.items.open = append(r.items.open, item)
 	}
-	r.at++
+	r.skip()
 	return r.items.close(begin), nil
 }
 
 // readFields reads an object, with its braces.
 func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 	begin := len(r.fields.open)
-	for r.at++; r.peek() != '}'; {
+	for r.skip(); r.peek() != '}'; {
 		f := Field{Line: r.line, Column: r.column()}
-		if f.Name, err = r.readString(); err != nil {
-			return nil, err
-		}
+		f.Name = r.readText()
 		if r.jobs != nil && depth == 0 && f.Name == "jobs" && r.peek() == '[' {
 			f.Value, err = r.readJobs()
 		} else {
@@ -185,7 +162,7 @@ func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 		}
 		r.fields.open = append(r.fields.open, f)
 	}
-	r.at++
+	r.skip()
 	return r.fields.close(begin), nil
 }
 
@@ -202,7 +179,7 @@ func (r *jsonReader) readJobs() (Value, error) {
 	values := r.values
 	items := len(r.items.closed)
 	fields := len(r.fields.closed)
-	for r.at++; r.peek() != ']'; {
+	for r.skip(); r.peek() != ']'; {
 		r.values = 0
 		r.garbage = 0
 		job, err := r.readValue(2)
@@ -216,30 +193,16 @@ func (r *jsonReader) readJobs() (Value, error) {
 		r.items.closed = r.items.closed[:items]
 		r.fields.closed = r.fields.closed[:fields]
 	}
-	r.at++
+	r.skip()
 	r.values = values
 	return list, nil
 }
 
 // countItems returns how many items the list at the beginning of a valid text has.
-func countItems(text []byte) int {
-	if text[skipSeparators(text, 1)] == ']' {
-		return 0
-	}
-	count := 1
-	for i, depth := 1, 1; depth > 0; i++ {
-		switch text[i] {
-		case '"':
-			i = endOfString(text, i) - 1
-		case '[', '{':
-			depth++
-		case ']', '}':
-			depth--
-		case ',':
-			if depth == 1 {
-				count++
-			}
-		}
+func countItems(text []byte) (count int) {
+	tokens := tokensOf(text)
+	for _, err := tokens.ReadToken(); err == nil && tokens.PeekKind() != ']'; err = tokens.SkipValue() {
+		count++
 	}
 	return count
 }

@@ -2,7 +2,7 @@ package jobfile
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -14,24 +14,15 @@ import (
 // syntaxError says where a text that is not valid JSON goes wrong, and what to look for. It keeps no
 // values, so a large file costs no memory.
 func syntaxError(text []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(text))
-	dec.UseNumber()
-	for depth := 0; ; {
-		if depth > maxDepth+1 {
+	for dec := tokensOf(text); ; {
+		if dec.StackDepth() > maxDepth+1 {
 			line, column := lineAndColumn(text, int(dec.InputOffset())-1)
 			return tooDeep(line, column)
 		}
-		token, err := dec.Token()
-		if err != nil {
+		if _, err := dec.ReadToken(); err != nil {
 			return locateError(text, int(dec.InputOffset()), err)
 		}
-		switch token {
-		case json.Delim('{'), json.Delim('['):
-			depth++
-		case json.Delim('}'), json.Delim(']'):
-			depth--
-		}
-		if depth == 0 {
+		if dec.StackDepth() == 0 {
 			rest := skipSeparators(text, int(dec.InputOffset()))
 			if beginsWithComment(text[rest:]) {
 				return locateError(text, rest, nil)
@@ -42,10 +33,10 @@ func syntaxError(text []byte) error {
 	}
 }
 
-// locateError converts an error of encoding/json, which has read the text up to at, to one that says
-// at which token the mistake is. It ignores the error's own offset, whose meaning differs with GOEXPERIMENT=nojsonv2.
+// locateError converts an error of the decoder, which has read the text up to at, to one that says
+// at which token the mistake is. It leaves out the error's own text, which may quote a secret.
 func locateError(text []byte, at int, err error) error {
-	at = skipSeparators(text, at) // versions of encoding/json differ in whether the offset includes a comma
+	at = skipSeparators(text, at)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || at >= len(text) {
 		line, column := lineAndColumn(text, len(text))
 		if len(bytes.TrimSpace(text)) == 0 {
@@ -54,6 +45,9 @@ func locateError(text []byte, at int, err error) error {
 		return fileError(line, column, "ends too early: something is not closed")
 	}
 	line, column := lineAndColumn(text, at)
+	if beginsWithHalfACharacter(text[at:]) {
+		return fileError(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
+	}
 	return fileError(line, column, "is not JSON at column %d; %s", column, syntaxHint(text, at))
 }
 
@@ -82,6 +76,13 @@ func syntaxHint(text []byte, offset int) string {
 		return fmt.Sprintf("remove the invisible character %U", c)
 	}
 	return `look for a comma, a quote or a bracket that is missing, and write \ as \\`
+}
+
+// beginsWithHalfACharacter reports whether a text begins with a string whose only fault is an escape such as \ud800.
+func beginsWithHalfACharacter(text []byte) bool {
+	_, strict := tokensOf(text).ReadToken()
+	_, lenient := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowInvalidUTF8(true)).ReadToken()
+	return strict != nil && lenient == nil
 }
 
 func beginsWithComment(text []byte) bool {
