@@ -33,7 +33,6 @@ type jsonReader struct {
 	lineStart int // offset at which the line begins
 	jobs      *decoder
 	values    int // how many the current job has, or the rest of the file
-	garbage   int // bytes that the escapes of the current job have cost
 	items     pool[Value]
 	fields    pool[Field]
 }
@@ -86,9 +85,6 @@ func (r *jsonReader) skip() {
 // readText reads a string without its escapes, or another scalar as the file spells it.
 func (r *jsonReader) readText() string {
 	token, _ := r.tokens.ReadToken() // the text is valid
-	if source := r.text[r.at:r.tokens.InputOffset()]; bytes.IndexByte(source, '\\') >= 0 {
-		r.garbage += unescapeGarbage + len(source)
-	}
 	return token.String()
 }
 
@@ -181,10 +177,9 @@ func (r *jsonReader) readJobs() (Value, error) {
 	fields := len(r.fields.closed)
 	for r.skip(); r.peek() != ']'; {
 		r.values = 0
-		r.garbage = 0
 		job, err := r.readValue(2)
 		if err == nil {
-			r.jobs.memory.discard(r.values*valueGarbage + r.garbage)
+			r.jobs.memory.discard(r.values * valueGarbage)
 			err = r.jobs.addJob(job)
 		}
 		if err != nil {

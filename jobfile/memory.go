@@ -13,13 +13,12 @@ const maxMemory = 850 << 20
 
 // Estimates of what the parts of a job take, in bytes. They follow what was measured.
 const (
-	indexBytes      = 60  // the entry for a job's ID
-	mapBytes        = 350 // a map with up to eight entries
-	entryBytes      = 80  // each entry of a map or a list
-	scheduleBytes   = 300 // a schedule, without its rules and its text
-	valueGarbage    = 30  // the name and the path of a value
-	unescapeGarbage = 300
-	compileGarbage  = 5_000 // for each rule of a schedule
+	indexBytes     = 60    // the entry for a job's ID
+	mapBytes       = 350   // a map with up to eight entries
+	entryBytes     = 80    // each entry of a map or a list
+	scheduleBytes  = 300   // a schedule, without its rules and its text
+	valueGarbage   = 30    // the name and the path of a value
+	compileGarbage = 5_000 // for each rule of a schedule
 )
 
 var (

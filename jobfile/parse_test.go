@@ -185,4 +185,3 @@ func TestParseNone(t *testing.T) {
 		t.Errorf("%v, %v", jobs, err)
 	}
 }
-
