@@ -58,7 +58,8 @@ vet-ci lint-ci test-ci test-ci-build: export GOWORK = $(CURDIR)/.ci/go.work
 # A module that go.work lacks makes these targets fail.
 WORK_PACKAGES := $(patsubst %,./%/...,$(filter-out .ci/tools,$(MODULES)))
 # The tests that mostly run other schedulers are left to .ci/nightly.
-TESTED_IN_CI := $(filter-out ./examples/moving/... ./test/bench/...,$(WORK_PACKAGES))
+SYSTEM_TESTS := $(patsubst %,./%...,$(sort $(dir $(wildcard test/system/*/*.go))))
+TESTED_IN_CI := $(filter-out ./examples/moving/... ./test/system/... ./test/system/bench/...,$(WORK_PACKAGES) $(SYSTEM_TESTS))
 
 vet-ci:
 	$(GO) vet -tags campaign $(WORK_PACKAGES)
@@ -70,7 +71,7 @@ lint-ci: $(LINTER)
 
 # Some packages mostly wait, so one more runs than there are processors. The longest of them starts first.
 test-ci:
-	$(GO) test -p $$(($$(nproc) + 1)) ./chronoshttp/browsertest $(TESTED_IN_CI)
+	$(GO) test -p $$(($$(nproc) + 1)) ./test/system/browsertest $(TESTED_IN_CI)
 	GOWORK=off $(MAKE) test MODULES=.ci/tools
 
 test-ci-build: # compiles for test-ci, and runs nothing
@@ -93,7 +94,7 @@ race:
 	$(GO) test -race -p 1 -timeout 60m -skip '$(RACE_SKIPS)' $(RACE_AT_USUAL_LENGTH)
 	cd chronoshttp && $(GO) test -race ./...
 	cd chronosclient && $(GO) test -race ./...
-	cd test/client && $(GO) test -race ./...
+	cd test/system/client && $(GO) test -race ./...
 
 # The packages whose goroutines share memory. The larger suites would take ten minutes, so of them only those tests
 # run here in which most goroutines meet. "make race" runs all.
@@ -193,13 +194,13 @@ examples: # as a newcomer starts them
 	./.ci/examples
 
 browser: # the dashboard in headless Chromium
-	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -v .
+	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -v .
 
 frameworks: # the dashboard behind the middleware of chi, echo and gin
-	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -tags frameworks -run TestFrameworks .
+	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -tags frameworks -run TestFrameworks .
 
 screenshots: # of the dashboard, for the docs; look at them
-	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestSupport|TestFormPicture' -renew -images $(CURDIR)/docs/images .
+	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestSupport|TestFormPicture' -renew -images $(CURDIR)/docs/images .
 
 ## Releases: see CONTRIBUTING.md
 

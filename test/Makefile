@@ -175,7 +175,7 @@ rollouts-ci: # once each: a kill during the drain, and connections that go silen
 manifests: # of examples/kubernetes, against the types of the Kubernetes API; and the build of its Dockerfile
 	$(GO) test -C ../examples/kubernetes . -count=1 -tags manifests
 formations: # simulated nodes start at once and form one cluster; with a planted mistake, two
-	$(GO) test -C sim . -count=1 -timeout 2h -run TestFormation -seed $(SEED) -formations $(FORMATIONS) -mutants 1
+	$(GO) test -C system/sim . -count=1 -timeout 2h -run TestFormation -seed $(SEED) -formations $(FORMATIONS) -mutants 1
 
 ## Backups
 
@@ -183,7 +183,7 @@ LOSSES      ?= 10
 DEPLOYMENTS ?= 10
 
 # The drills mostly wait, so they run at the same time. Without CHRONOS_RCLONE, their backups are in a directory.
-DRILL = $(GO) test -C drill/processes . -count=1 -timeout 1h -v -parallel 4
+DRILL = $(GO) test -C system/drill . -count=1 -timeout 1h -v -parallel 4
 
 .PHONY: drill backups restore-cost backup-cost backup-lateness
 
@@ -223,7 +223,7 @@ outbox-ci: # each kind of fault once
 MINUTE ?= 2s
 PACE   ?= 3
 
-WEEK = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C week . -count=1 -timeout 2h -v -tags week
+WEEK = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C system/week . -count=1 -timeout 2h -v -tags week
 
 .PHONY: week guest
 week: # examples/shop goes through eight troubles in a random order, on SQLite and on PostgreSQL; then with planted mistakes
@@ -261,7 +261,7 @@ upgrade-ci: # without the restores, crashes and migrations of "upgrade"; and a s
 upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
 	$(UPGRADE) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
-	$(GO) test -C client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
+	$(GO) test -C system/client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
 
 ## Simulated clusters
 
@@ -273,7 +273,7 @@ FOR   ?= 0
 COUNT ?= 1
 HOURS ?= 0
 
-SIM = $(GO) test -C sim . -count=1 -timeout 24h -v -seed $(SEED)
+SIM = $(GO) test -C system/sim . -count=1 -timeout 24h -v -seed $(SEED)
 
 .PHONY: sim sim-mutants sim-mutants-quick
 
@@ -302,37 +302,37 @@ fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 
 ## Benchmarks beside other schedulers: see docs/performance.md
 
-# PEERS has the flags of bench/peers, such as "-count 3 -postgres URL -redis ADDR".
+# PEERS has the flags of system/bench/peers, such as "-count 3 -postgres URL -redis ADDR".
 PEERS     ?=
 BENCHTIME ?= 1s
 
 .PHONY: bench-peers bench-peers-short everyday everyday-slow bench-outbox quiet figures
 
 bench-peers:
-	$(GO) test -C bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
-	$(GO) run -C bench ./peers $(PEERS)
+	$(GO) test -C system/bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
+	$(GO) run -C system/bench ./peers $(PEERS)
 bench-peers-short: # shows that every case still works
 	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
 
 everyday: # a small service's queue beside River and asynq, on a PostgreSQL and a Redis of its own
-	GO=$(GO) bench/with-servers -case everyday -count 3 $(PEERS)
+	GO=$(GO) system/bench/with-servers -case everyday -count 3 $(PEERS)
 everyday-slow: # one node and three, with 2 ms more for each sync; the goals that it prints are those of a fast disk
-	GO=$(GO) bench/with-servers -slow-disk -case 'everyday(-three)?$$' -count 3 $(PEERS)
+	GO=$(GO) system/bench/with-servers -slow-disk -case 'everyday(-three)?$$' -count 3 $(PEERS)
 
 bench-outbox: # the outbox beside River's InsertTx, on one PostgreSQL: the call, the time to a handler's start, and a backlog
-	GO=$(GO) bench/with-servers -case '^outbox' -count 3 $(PEERS)
+	GO=$(GO) system/bench/with-servers -case '^outbox' -count 3 $(PEERS)
 
 # The data is not in /tmp, which is often in memory, where no writes are counted.
 quiet: # what a nearly idle service writes and computes, beside River on SQLite; seven minutes, without servers
-	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C bench ./peers -case '^quiet' $(PEERS)
+	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C system/bench ./peers -case '^quiet' $(PEERS)
 
 # One run gives the figures of docs/performance.md that name no other command, so that they can be compared with each other.
-FIGURES = GO=$(GO) bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
+FIGURES = GO=$(GO) system/bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
 
 figures: everyday everyday-slow bench-outbox quiet memory backup-cost
 	../.ci/host-cost
 	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
-	GO=$(GO) bench/with-servers -slow-disk -put 2s -count 3 -case '^put-one$$' -engine '^(chronos|river)$$'
+	GO=$(GO) system/bench/with-servers -slow-disk -put 2s -count 3 -case '^put-one$$' -engine '^(chronos|river)$$'
 	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
 	$(FIGURES) -count 3 -case '^workflows$$'
 	$(FIGURES) -case '^day31$$' -customers 10000

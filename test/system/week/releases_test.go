@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-const repository = "../.."
+const repository = "../../.."
 
 // edit replaces a text that a file of the shop has exactly once.
 type edit struct{ file, old, new string }

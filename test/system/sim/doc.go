@@ -30,6 +30,4 @@
 // model (schedule.go). With test/faults it shares internal/testutil/ledgercheck. The rest differs:
 // that journal is one of processes with clocks and an order of writes of their own, while
 // here all events are in one order, on one clock, and most bounds are exact.
-//
-// It is a module of its own, so that what it needs is in no user's module graph.
 package sim

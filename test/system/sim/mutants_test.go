@@ -136,7 +136,7 @@ func TestMutantsFit(t *testing.T) {
 // target is the file that a mistake is planted in.
 func (m mutant) target(t *testing.T) (path, text string) {
 	t.Helper()
-	path, err := filepath.Abs(filepath.Join("..", "..", m.file))
+	path, err := filepath.Abs(filepath.Join("..", "..", "..", m.file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func runIn(t *testing.T, dir string, args ...string) {
 func buildNodes(t *testing.T) (old, current string) {
 	tree := t.TempDir()
 	old, current = filepath.Join(tree, "old"), filepath.Join(tree, "current")
-	runIn(t, "../..", "git", "archive", "-o", filepath.Join(tree, "tree.tar"), *previous)
+	runIn(t, "../../..", "git", "archive", "-o", filepath.Join(tree, "tree.tar"), *previous)
 	runIn(t, tree, "tar", "xf", "tree.tar")
 	runIn(t, ".", "cp", "-r", "node", filepath.Join(tree, "chronoshttp"))
 	runIn(t, filepath.Join(tree, "chronoshttp"), "go", "build", "-trimpath", "-buildvcs=false", "-o", old, "./node")

@@ -1,0 +1,2 @@
+// Package browsertest tests the dashboard in headless Chromium.
+package browsertest
