@@ -43,7 +43,7 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
 		{"Passed", bridge.Scope{Passed: &bridge.PassedEntries{Max: 1}}, "CountExecutions"},
 		{"Phases", bridge.Scope{Phases: &bridge.PhaseCounts{}}, ""},         // it changes no answer; chronoshttp tests its counts
-		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/client repeats the other calls
+		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/system/client repeats the other calls
 		{"FailedSteps", bridge.Scope{FailedSteps: true}, ""},                // it changes no answer; chronoshttp tests the steps
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""},                    // the level is the highest; see TestScopeKeepsTheLevel
 	}
