@@ -26,8 +26,7 @@ FLIPS  ?= 1000
 FILLS  ?= 20
 SOAK   ?= 10m
 
-# CROWD jobs are due at once; a flush of 30,000 has several parts. One fault comes in the middle of their migration to
-# feature level 6, and STRIKES in the middle of later crowds.
+# CROWD jobs are due at once; a flush of 30,000 has several parts. STRIKES faults come in the middle of a crowd.
 CROWD   ?= 30000
 STRIKES ?= 6
 IN_CROWD = -crowd $(CROWD) -crowd-faults $(STRIKES)
