@@ -120,7 +120,7 @@ install_packages() (
 section_packages() {
 	local missing=()
 	command -v make > /dev/null || missing+=(make)
-	command -v git > /dev/null || missing+=(git)                   # for the older programs of upgrades
+	command -v git > /dev/null || missing+=(git)                   # for the last release, in upgrades
 	command -v gcc > /dev/null || missing+=(gcc libc6-dev)         # for the race detector
 	command -v protoc > /dev/null || missing+=(protobuf-compiler)  # for the generated code
 	command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs)       # for the disks that campaigns break

@@ -240,25 +240,24 @@ pause-cost: # a pause across one due time of BILLS customers and its repair, bes
 
 ## Upgrades
 
-# NEXT is a commit that "compare" takes in place of this tree. With 60 STORIES or more, it also plays the seeds 1 to 60,
-# which must show each intended difference. From 51168de on, every sixth seed also has a story of three nodes.
+# PREVIOUS is the last release, or a later commit; system/stored has the data of earlier ones. NEXT is a commit that
+# "compare" takes in place of this tree. With 60 STORIES or more, it also plays the seeds 1 to 60, which must show each
+# intended difference. Every sixth seed also has a story of three nodes.
 PREVIOUS ?= 4b6e541
 NEXT     ?=
 STORIES  ?= 400
 
 UPGRADE = CHRONOS_TEST_SEED=$(SEED) $(GO) test ./upgrade -tags campaign -count=1 -timeout 2h -v -previous $(PREVIOUS)
 
-.PHONY: compare compare-control upgrade upgrade-ci upgrade-crowd enqueue
+.PHONY: compare compare-control upgrade upgrade-ci enqueue
 compare: # a program sees the same with the commit PREVIOUS and with this tree, in STORIES stories from SEED on
 	$(UPGRADE) -run 'TestStories$$' -stories $(STORIES) -next '$(NEXT)'
-compare-control: # the stories find the known faults of earlier commits, and planted ones
+compare-control: # the stories find mistakes that are planted in that commit
 	$(UPGRADE) -run TestControl -stories 60
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(UPGRADE)
-upgrade-ci: # without the restores, crashes and migrations of "upgrade"; and a short "compare", which shares its build
+upgrade-ci: # without the restores and the kills amid flushes of "upgrade"; and a short "compare", which shares its build
 	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 60
-upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
-	$(UPGRADE) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
 	$(GO) test -C system/client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
 

@@ -48,7 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # upgrades and apidiff build older commits
+          fetch-depth: 0 # upgrades and apidiff build the last release
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
       - if: contains(matrix.sections, 'backups') # for the S3 server

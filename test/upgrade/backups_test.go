@@ -14,28 +14,12 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// backupsLevel is the feature level that has Options.Backups.
-const backupsLevel = 5
-
 // A service is a deployment without volumes: only its store lasts.
 type service struct {
 	t         *testing.T
 	names     []string
 	store     string
 	reminders int
-}
-
-// programsWithBackups is programs for a service. It skips the test unless the older program has automatic backups.
-func programsWithBackups(t *testing.T) (older, newer string, olderLevel int) {
-	older, _ = programs(t)
-	c := newCluster(t, "a")
-	c.start("a", older)
-	c.awaitReady("a")
-	olderLevel = c.level("a")
-	if c.stop("a", syscall.SIGTERM); olderLevel < backupsLevel {
-		t.Skip("the older program has no automatic backups")
-	}
-	return program(t, *previous, "backups"), program(t, "", "backups"), olderLevel
 }
 
 // start starts all nodes with new directories.
@@ -88,11 +72,11 @@ func (s *service) files(suffix string) []string {
 // TestStoreThereAndBack: the older program restores what this one has written since the upgrade, also from a store
 // in which a killed process has left its lock.
 func TestStoreThereAndBack(t *testing.T) {
-	older, newer, olderLevel := programsWithBackups(t)
+	older, newer := programs(t)
 	for _, names := range [][]string{{"a"}, {"a", "b", "c"}} {
 		t.Run(strings.Join(names, ""), func(t *testing.T) {
 			s := &service{t: t, names: names, store: t.TempDir()}
-			c, _ := s.deploy(older, true)
+			c, olderLevel := s.deploy(older, true)
 			s.stop(c, syscall.SIGTERM)
 			for i, step := range []struct {
 				binary  string
@@ -130,7 +114,12 @@ func (c *cluster) firstError(node string) string {
 
 // TestOlderProgramRefusesNewerBackup: it must not take one for damaged, and start from an older one.
 func TestOlderProgramRefusesNewerBackup(t *testing.T) {
-	older, newer, olderLevel := programsWithBackups(t)
+	older, newer := programs(t)
+	alone := newCluster(t, "a")
+	alone.start("a", older)
+	alone.awaitReady("a")
+	olderLevel := alone.level("a")
+	alone.stop("a", syscall.SIGTERM)
 	s := &service{t: t, names: []string{"a"}, store: t.TempDir()}
 	c, level := s.deploy(newer, true)
 	if s.stop(c, syscall.SIGTERM); level == olderLevel {

@@ -39,8 +39,7 @@ func (c *handlerCall) planted(h Handler, ctx context.Context, x Execution) error
 func TestControlPlantedBuilds(t *testing.T) {
 	skipWithoutStories(t)
 	seeds := seedsFrom(1, 10)
-	tags := releaseOfLevel8.tags(t)
-	sound := buildPlayer(t, releaseOfLevel8, tags)
+	sound := buildPlayer(t, release(*previous))
 	report(t, slices.DeleteFunc(playBoth(t, sound, sound, seeds), story.Case.Agrees))
 	for name, mistake := range map[string]string{
 		"drops a run":            `if c.isFirst() { return nil }`,
@@ -48,7 +47,7 @@ func TestControlPlantedBuilds(t *testing.T) {
 		"passes another payload": `if c.isFirst() { x.Payload = []byte("\"other\"") }`,
 		"never calls a handler":  `return nil`,
 	} {
-		planted := buildPlayer(t, releaseOfLevel8, tags, "-overlay="+plant(t, mistake))
+		planted := buildPlayer(t, release(*previous), "-overlay="+plant(t, mistake))
 		found := slices.DeleteFunc(playBoth(t, sound, planted, seeds), story.Case.Agrees)
 		for _, seed := range seeds {
 			if !slices.ContainsFunc(found, func(c story.Case) bool { return c.Story.Seed == seed }) {
@@ -58,9 +57,12 @@ func TestControlPlantedBuilds(t *testing.T) {
 	}
 }
 
-// plant returns the overlay that gives a release a mistake. That release is fixed, so the patch always fits.
+// plant returns the overlay that gives the previous commit a mistake.
 func plant(t *testing.T, mistake string) (overlay string) {
-	source, readErr := os.ReadFile(filepath.Join(treeOf(t, string(releaseOfLevel8)), "handler.go"))
+	source, readErr := os.ReadFile(filepath.Join(treeOf(t, *previous), "handler.go"))
+	if readErr == nil && !strings.Contains(string(source), "err := h(") {
+		t.Fatal("handler.go calls the handler in another way; mend this patch")
+	}
 	dir := t.TempDir()
 	handler := filepath.Join(dir, "handler.go")
 	planted := filepath.Join(dir, "planted.go")

@@ -19,13 +19,6 @@ import (
 // A release is a commit, in any notation of git. The empty one is this tree.
 type release string
 
-const (
-	releaseOfLevel6 release = "8b4f568"
-	releaseOfLevel7 release = "6e796a7"
-	releaseOfLevel8 release = "51168de"
-	releaseOfLevel9 release = "e112f2e"
-)
-
 func (r release) hash(t *testing.T) string {
 	t.Helper()
 	out, err := command(t, thisTree, "git", "rev-parse", "--verify", string(r)+"^{commit}").Output()
@@ -39,26 +32,12 @@ func (r release) isAmong(t *testing.T, releases []release) bool {
 	return r != "" && slices.ContainsFunc(releases, func(other release) bool { return r.hash(t) == other.hash(t) })
 }
 
-// tags returns the build flag with which stories use only what a release has.
-func (r release) tags(t *testing.T) string {
-	contains := func(other release) bool {
-		return command(t, thisTree, "git", "merge-base", "--is-ancestor", other.hash(t), r.hash(t)).Run() == nil
-	}
-	switch {
-	case contains(releaseOfLevel8):
-		return "-tags=campaign"
-	case contains(releaseOfLevel7):
-		return "-tags=campaign,level7"
-	}
-	return "-tags=campaign,level6"
-}
-
 // A player is the path of a program that plays stories.
 type player string
 
 func buildPlayer(t *testing.T, r release, flags ...string) player {
 	binary := filepath.Join(t.TempDir(), "player")
-	args := slices.Concat([]string{"test", "-c", "-vet=off", "-o", binary}, flags, []string{"./test/upgrade/internal/story/player"})
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-tags=campaign", "-o", binary}, flags, []string{"./test/upgrade/internal/story/player"})
 	must(t, goCommand(t, treeOf(t, string(r)), args...))
 	return player(binary)
 }
@@ -77,8 +56,7 @@ func (p player) play(t *testing.T, dir string, seeds []uint64) error {
 }
 
 func playReleases(t *testing.T, earlier, later release, seeds []uint64) []story.Case {
-	tags := earlier.tags(t)
-	return playBoth(t, buildPlayer(t, earlier, tags), buildPlayer(t, later, tags), seeds)
+	return playBoth(t, buildPlayer(t, earlier), buildPlayer(t, later), seeds)
 }
 
 // playBoth lets two programs play the same stories, side by side.
@@ -97,7 +75,7 @@ func playBoth(t *testing.T, earlier, later player, seeds []uint64) (cases []stor
 		was := readOutcome(t, dirs[0], seed)
 		is := readOutcome(t, dirs[1], seed)
 		cases = append(cases, story.Cases(story.Draw(seed), was, is)...)
-		if cluster, exists := story.DrawCluster(seed); exists && was.Has(cluster) {
+		if cluster, exists := story.DrawCluster(seed); exists {
 			cases = append(cases, story.Cases(cluster, was, is)...)
 		}
 	}

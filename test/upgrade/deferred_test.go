@@ -13,27 +13,25 @@ import (
 )
 
 // After a kill under load, a part of the state is in one of two redo files. The older program
-// completes or rebuilds that state, and loses no due time.
+// completes that state, and loses no due time.
 func TestRollbackWithDeferredRecords(t *testing.T) {
-	older, _ := programs(t)
-	newer := program(t, "", "holdback")
+	older, newer := programs(t)
 	for _, redo := range []string{"REDO", "REDO2"} {
 		c := newCluster(t, "a")
 		c.start("a", older)
 		c.awaitReady("a")
-		// A program completes the state only from a file that it knows, and so has created by now.
-		_, err := os.Stat(c.statePath("a", redo))
-		rebuilt := err != nil
 		begin := c.work()
 		// No node has this handler, so each flush finds new unfinished executions.
 		c.put("a", chronos.Job{ID: "waits", Handler: "missing", Schedule: chronos.Every(time.Second), Overlap: chronos.OverlapAllowAll})
+		c.args = []string{"-hold-back"}
 		c.restart("a", newer, syscall.SIGTERM)
+		c.args = nil
 		c.awaitMarker("a", redo)
 		c.restart("a", older, syscall.SIGKILL)
 		time.Sleep(3 * time.Second)
 		c.checkAll(begin)
-		if _, err := os.Stat(filepath.Join(c.dir, "a", "quarantine")); (err == nil) != rebuilt {
-			t.Errorf("killed with %s in use: rebuilt %v, want %v\n%s", redo, err == nil, rebuilt, c.logOf("a"))
+		if _, err := os.Stat(filepath.Join(c.dir, "a", "quarantine")); err == nil {
+			t.Errorf("killed with %s in use, the state is rebuilt\n%s", redo, c.logOf("a"))
 		}
 		c.restart("a", newer, syscall.SIGTERM)
 		time.Sleep(3 * time.Second)

@@ -10,9 +10,6 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// groupsLevel is the feature level that has TriggerRequest.Group.
-const groupsLevel = 5
-
 const items = 60
 
 // bookItems triggers items in two groups that share one slot. Four are due every two seconds, so at each

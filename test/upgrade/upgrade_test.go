@@ -23,7 +23,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/testport"
-	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
 var previous = flag.String("previous", "", "the commit to upgrade from; without it the test is skipped")
@@ -32,7 +31,7 @@ var previous = flag.String("previous", "", "the commit to upgrade from; without 
 const thisTree = "../.."
 
 // treeOf returns the source of a commit with this folder's programs in it, or thisTree for "". All tests share it, so
-// that it compiles once. The programs may use only the language that the go.mod of the oldest such commit allows.
+// that it compiles once. The programs may use only the language that the go.mod of that commit allows.
 func treeOf(t *testing.T, commit string) string {
 	t.Helper()
 	if commit == "" {
@@ -51,11 +50,11 @@ func treeOf(t *testing.T, commit string) string {
 }
 
 // program builds the node with a commit, once for all tests.
-func program(t *testing.T, commit string, tags ...string) string {
+func program(t *testing.T, commit string) string {
 	t.Helper()
-	binary := filepath.Join(programDir, url.PathEscape("node-"+commit+"-"+strings.Join(tags, "-")))
+	binary := filepath.Join(programDir, url.PathEscape("node-"+commit))
 	if _, err := os.Stat(binary); err != nil {
-		must(t, goCommand(t, treeOf(t, commit), "build", "-buildvcs=false", "-tags="+strings.Join(tags, ","), "-o", binary, "./test/upgrade/node"))
+		must(t, goCommand(t, treeOf(t, commit), "build", "-buildvcs=false", "-o", binary, "./test/upgrade/node"))
 	}
 	return binary
 }
@@ -92,13 +91,7 @@ type line struct {
 	At     time.Time
 	Token  uint64
 	Rows   []chronos.Execution
-	Census trap.Census
-	Status *struct {
-		Level   int
-		Ready   bool
-		Leading bool
-		Members []chronos.Member
-	}
+	Status *struct{ Level int }
 }
 
 type order struct {
@@ -107,7 +100,6 @@ type order struct {
 	Job chronos.Job `json:"job"`
 
 	Trigger chronos.TriggerRequest `json:"trigger"`
-	Jobs    []chronos.Job          `json:"jobs,omitempty"`
 }
 
 // cluster is some processes, with what their handlers did.
@@ -118,8 +110,6 @@ type cluster struct {
 	peers []string
 	nodes map[string]*process
 	args  []string // further ones for the next start
-
-	firstLevel int // the feature level that the older program began with
 
 	mu     sync.Mutex
 	starts map[string]int    // by job and due instant
@@ -293,6 +283,20 @@ func (c *cluster) ask(node string, o order) (line, error) {
 	return line{}, nil
 }
 
+// insist repeats an order that fails, as it may while a busy cluster has no leader.
+func (c *cluster) insist(node string, o order) line {
+	c.t.Helper()
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		l, err := c.ask(node, o)
+		if err == nil {
+			return l
+		}
+		if time.Since(began) > patience {
+			c.t.Fatalf("%s on %s: %v\n%s", o.Op, node, err, c.logOf(node))
+		}
+	}
+}
+
 func (c *cluster) level(node string) int {
 	l, err := c.ask(node, order{Op: "status"})
 	if err != nil {
@@ -315,31 +319,25 @@ func (c *cluster) work() (begin time.Time) {
 	for i := range jobs {
 		c.put("a", chronos.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll})
 	}
-	if c.firstLevel = c.level("a"); c.firstLevel >= groupsLevel {
-		c.bookItems()
-	}
+	c.bookItems()
 	return time.Now().Truncate(time.Second).Add(2 * time.Second)
 }
 
 const jobs = 10
 
-// needsMore is a job that needs the newest feature level, and the field that the older program
-// would have to know.
-func needsMore() (job chronos.Job, field string) {
+// rated is a job that the newer program stores, and the older one must run in the same way.
+func rated() chronos.Job {
 	return chronos.Job{
-		ID: "newer", Handler: "work", Schedule: chronos.Every(time.Second), PauseAfterFailures: 3,
+		ID: "rated", Handler: "work", Schedule: chronos.Every(time.Second), PauseAfterFailures: 3,
 		Concurrency: chronos.Concurrency{Key: "k", Rate: 1, Per: ratePeriod},
-	}, "Job.Concurrency.Rate"
+	}
 }
 
 const ratePeriod = 2 * time.Second
 
-// checkNewer checks that the job of needsMore runs as often as its rate allows.
-func (c *cluster) checkNewer(node, id string) {
+// checkRate checks that the job of rated runs as often as its rate allows.
+func (c *cluster) checkRate(node, id string) {
 	c.t.Helper()
-	if level := c.level(node); level != max(c.firstLevel, newest) {
-		c.t.Errorf("level %d with a job that needs %d, and %d before", level, newest, c.firstLevel)
-	}
 	ran := successes(c.awaitLedger(node, id, "two successes", func(rows []chronos.Execution) bool { return len(successes(rows)) >= 2 }))
 	// The rate counts starts, at times that the ledger lacks. Each comes no sooner than its due time
 	// and a period after the one before, however late a process is.
@@ -366,7 +364,7 @@ func successes(rows []chronos.Execution) []chronos.Execution {
 func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execution) bool) []chronos.Execution {
 	c.t.Helper()
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
-		if l := c.insist(node, order{Op: "ledger", Jobs: []chronos.Job{{ID: job}}}); has(l.Rows) {
+		if l := c.insist(node, order{Op: "ledger", Job: chronos.Job{ID: job}}); has(l.Rows) {
 			return l.Rows
 		}
 	}
@@ -374,28 +372,11 @@ func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execu
 	return nil
 }
 
-// newest is the feature level that needsMore asks for.
-const newest = 4
-
-// olderKnows reports whether the older program knows a feature level. The answer comes
-// from its source, so that a program which wrongly accepts the level still fails the tests.
-func olderKnows(t *testing.T, level int) bool {
-	t.Helper()
-	err := command(t, "../..", "git", "grep", "-qw", fmt.Sprint("Level", level), *previous, "--", "raftfsm").Run()
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 {
-		return false
-	}
-	if err != nil {
-		t.Fatalf("git grep in %s: %v", *previous, err)
-	}
-	return true
-}
-
-// goesOn checks that the older program, on every node, continues the work of the newer one at the
-// level newest. One node after the other goes back, and stores the job of needsMore again.
+// goesOn checks that the older program, on every node, continues the work of the newer one. One node after the other
+// goes back, and stores the job of rated again.
 func (c *cluster) goesOn(older string, begin time.Time) {
 	c.t.Helper()
-	job, _ := needsMore()
+	job := rated()
 	for _, n := range c.names {
 		c.restart(n, older, syscall.SIGTERM)
 		job.PauseAfterFailures++
@@ -406,24 +387,7 @@ func (c *cluster) goesOn(older string, begin time.Time) {
 		return slices.ContainsFunc(successes(rows), func(x chronos.Execution) bool { return x.Due.After(back) })
 	})
 	c.checkAll(begin)
-	c.checkNewer("a", job.ID)
-}
-
-// refuses checks that the older program refuses a directory, and says what to do.
-func (c *cluster) refuses(node, older string) {
-	c.t.Helper()
-	c.stop(node, syscall.SIGTERM)
-	c.start(node, older)
-	select {
-	case <-c.nodes[node].gone:
-		if said := c.logOf(node); !strings.Contains(said, "upgrade") {
-			c.t.Errorf("the older program does not say what to do: %s", said)
-		}
-	case <-c.nodes[node].ready:
-		c.t.Error("the older program goes on where the newer one was")
-	case <-time.After(patience):
-		c.t.Error("the older program hangs on the newer one's directory")
-	}
+	c.checkRate("a", job.ID)
 }
 
 // programs builds the older and this one.
@@ -436,8 +400,7 @@ func programs(t *testing.T) (older, newer string) {
 }
 
 // A cluster at work is upgraded node by node, and goes back node by node; one node is killed each
-// time. No due time is lost, none runs twice. When a call has needed what is new, the older
-// program refuses, unless it knows that feature level.
+// time. No due time is lost, none runs twice.
 func TestClusterThereAndBack(t *testing.T) {
 	older, newer := programs(t)
 	c := newCluster(t, "a", "b", "c")
@@ -449,17 +412,11 @@ func TestClusterThereAndBack(t *testing.T) {
 	}
 	begin := c.work()
 	time.Sleep(2 * time.Second)
-	level := max(c.level("a"), 1)
-	job, field := needsMore()
-	knows := olderKnows(t, newest)
+	level := c.level("a")
+	job := rated()
 	roll := func(binary string) {
 		for i, n := range c.names {
 			c.restart(n, binary, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM}[i])
-			if i == 0 && binary == newer && !knows {
-				if _, err := c.ask(n, order{Op: "put", Job: job}); err == nil || !strings.Contains(err.Error(), field) {
-					t.Errorf("a job that needs more while 1 of 3 is upgraded: %v", err)
-				}
-			}
 			time.Sleep(time.Second)
 		}
 	}
@@ -472,12 +429,8 @@ func TestClusterThereAndBack(t *testing.T) {
 	c.put("b", job)
 	time.Sleep(4 * ratePeriod)
 	c.checkAll(begin)
-	c.checkNewer("c", job.ID)
-	if knows {
-		c.goesOn(older, begin)
-	} else {
-		c.refuses("c", older)
-	}
+	c.checkRate("c", job.ID)
+	c.goesOn(older, begin)
 }
 
 // The same with one process.
@@ -489,7 +442,7 @@ func TestOneProcessThereAndBack(t *testing.T) {
 	begin := c.work()
 	time.Sleep(2 * time.Second)
 	level := c.level("a") // a new directory begins at the highest level of its program
-	job, _ := needsMore()
+	job := rated()
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		for _, binary := range []string{newer, older} {
 			c.restart("a", binary, signal)
@@ -497,18 +450,14 @@ func TestOneProcessThereAndBack(t *testing.T) {
 		}
 	}
 	c.restart("a", newer, syscall.SIGTERM)
-	if at := c.level("a"); at >= newest && at != level {
+	if at := c.level("a"); at != level {
 		t.Errorf("level %d before anything has needed it", at)
 	}
 	c.put("a", job)
 	time.Sleep(4 * ratePeriod)
 	c.checkAll(begin)
-	c.checkNewer("a", job.ID)
-	if olderKnows(t, newest) {
-		c.goesOn(older, begin)
-	} else {
-		c.refuses("a", older)
-	}
+	c.checkRate("a", job.ID)
+	c.goesOn(older, begin)
 }
 
 func (c *cluster) checkAll(begin time.Time) {
@@ -517,9 +466,7 @@ func (c *cluster) checkAll(begin time.Time) {
 	for i := range jobs {
 		c.check(fmt.Sprint("job-", i), begin, end)
 	}
-	if c.firstLevel >= groupsLevel {
-		c.checkItems(end)
-	}
+	c.checkItems(end)
 }
 
 func (c *cluster) put(node string, job chronos.Job) {

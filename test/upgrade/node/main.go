@@ -1,5 +1,5 @@
 // Command node is one process of a cluster, or one that is alone, for the tests of upgrades. It
-// is built with this tree and with an older one, so it uses only what both have.
+// is built with this tree and with the last release, so it uses only what both have.
 // It takes orders on its standard input, one JSON object a line, and writes what
 // happens to its standard output.
 package main
@@ -20,6 +20,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 type order struct {
@@ -28,7 +31,6 @@ type order struct {
 	Job chronos.Job `json:"job"`
 
 	Trigger chronos.TriggerRequest `json:"trigger"`
-	Jobs    []chronos.Job          `json:"jobs"`
 }
 
 // line is what the node says: that it is ready, that a handler starts or has
@@ -43,7 +45,6 @@ type line struct {
 	Token  uint64              `json:"token,omitempty"`
 	Rows   []chronos.Execution `json:"rows,omitempty"`
 	Status *chronos.NodeStatus `json:"status,omitempty"`
-	Census json.RawMessage     `json:"census,omitempty"`
 }
 
 var out struct {
@@ -58,6 +59,12 @@ func say(l line) {
 	_ = out.Encode(l)
 }
 
+var (
+	backupDir = flag.String("store", "", "the directory of the backups, from which a new node restores")
+	carryOn   = flag.Bool("carry-on", false, "RestoreOptions.CarryOn")
+	holdBack  = flag.Bool("hold-back", false, "keep unfinished executions in the redo files at each flush")
+)
+
 func main() {
 	node := flag.String("node", "", "name of this node")
 	dir := flag.String("dir", "", "its directory")
@@ -69,21 +76,6 @@ func main() {
 		os.Exit(1) //nolint:forbidigo // a program
 	}
 }
-
-// adjustOptions is replaced by files with a build tag, which need not compile in older trees.
-var adjustOptions = func(*chronos.Options) {}
-
-// addBackups is replaced in the same way.
-var addBackups = func(*chronos.Options) {}
-
-// stopMidMigration is set in the same way.
-var stopMidMigration func(context.Context, *chronos.Scheduler) (census json.RawMessage, err error)
-
-// defineJobs is replaced in the same way.
-var defineJobs = func(*chronos.Scheduler) {}
-
-// handlers gets further ones in the same way.
-var handlers = map[string]func(context.Context, chronos.Execution) error{"work": work, "hold": hold}
 
 // run runs one node of a cluster, or a scheduler of its own if peers is empty. The test that
 // started this process sends it orders on standard input.
@@ -110,18 +102,19 @@ func run(node, dir, peers string) error {
 		Dir: dir, Node: node, Cluster: c, Retention: chronos.Retention{Age: -1, Count: -1},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}
-	adjustOptions(&options)
-	addBackups(&options)
+	if *backupDir != "" {
+		options.Backups = &chronos.Backups{Store: backup.Dir(*backupDir), Interval: time.Second, Restore: &chronos.RestoreOptions{CarryOn: *carryOn}}
+	}
+	if *holdBack {
+		testhook.Of(&options).Raft = func(c *raftfsm.Config) { c.HoldBackAlways = true }
+	}
 	s, err := chronos.New(options)
 	if err != nil {
 		return err
 	}
-	for name, handler := range handlers {
-		if err := s.Handle(name, handler); err != nil {
-			return err
-		}
+	if err := s.Handle("work", work); err != nil {
+		return err
 	}
-	defineJobs(s)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go carryOutOrders(ctx, s)
@@ -145,14 +138,6 @@ func work(ctx context.Context, x chronos.Execution) error {
 	}
 }
 
-// hold runs until its context ends.
-func hold(ctx context.Context, x chronos.Execution) error {
-	say(line{Kind: "start", Job: x.Job, Due: x.Due, Token: x.FencingToken})
-	defer say(line{Kind: "end", Job: x.Job, Due: x.Due, Token: x.FencingToken})
-	<-ctx.Done()
-	return context.Cause(ctx)
-}
-
 // carryOutOrders reads orders from standard input, and writes an answer to each.
 func carryOutOrders(ctx context.Context, s *chronos.Scheduler) {
 	in := bufio.NewScanner(os.Stdin)
@@ -172,18 +157,12 @@ func carryOutOrders(ctx context.Context, s *chronos.Scheduler) {
 }
 
 // carryOut does what one order of the test says, and adds the outcome to the answer.
-func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) (err error) {
+func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error {
 	ctx, cancel := context.WithTimeout(ctx, 50*time.Second)
 	defer cancel()
 	switch o.Op {
 	case "put":
 		_, err := s.Put(ctx, o.Job)
-		return err
-	case "put all":
-		_, err := s.PutAll(ctx, o.Jobs)
-		return err
-	case "stop mid migration":
-		a.Census, err = stopMidMigration(ctx, s)
 		return err
 	case "trigger":
 		_, err := s.Trigger(ctx, o.Job.ID, o.Trigger)
@@ -199,14 +178,12 @@ func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) (err 
 		if err := s.Sync(ctx); err != nil {
 			return err
 		}
-		for _, job := range o.Jobs {
-			for x, err := range s.Executions(ctx, chronos.Query{Job: job.ID}) {
-				if err != nil {
-					return err
-				}
-				x.Attempts = nil
-				a.Rows = append(a.Rows, x)
+		for x, err := range s.Executions(ctx, chronos.Query{Job: o.Job.ID}) {
+			if err != nil {
+				return err
 			}
+			x.Attempts = nil
+			a.Rows = append(a.Rows, x)
 		}
 		return nil
 	}

@@ -60,7 +60,7 @@ func (p *player) request(ctx context.Context, e Event, answer *Answer) (err erro
 	case e.Action == Schedule, e.Action == Unschedule:
 		answer.NextDue, err = p.changeSchedule(ctx, e)
 	case e.Action == Repair:
-		answer.Count, err = p.repair(ctx, e.Job)
+		answer.Count, err = p.RedriveAll(ctx, chronos.Query{Job: e.Job, NeverRan: true})
 	default:
 		p.T.Fatalf("unknown action %q", e.Action)
 	}
@@ -71,8 +71,7 @@ func (p *player) enqueue(ctx context.Context, e Event, answer *Answer) error {
 	j := p.jobs[e.Job]
 	requests := make([]chronos.TriggerRequest, len(e.Items))
 	for i, it := range e.Items {
-		requests[i] = chronos.TriggerRequest{Note: it.Name, Payload: j.payload(it.Name), Group: it.Group, Key: it.Key, Replace: it.Replace}
-		setUnique(&requests[i], it.Unique)
+		requests[i] = chronos.TriggerRequest{Note: it.Name, Payload: j.payload(it.Name), Group: it.Group, Key: it.Key, Replace: it.Replace, Unique: it.Unique}
 		if it.Delay > 0 {
 			requests[i].At = time.Now().Add(it.Delay)
 		}
@@ -100,4 +99,17 @@ func (p *player) redrive(ctx context.Context, e Event, x chronos.Execution) {
 	}
 	run := j.run(j.name(x))
 	run.Redrives = append(run.Redrives, answer)
+}
+
+// changeSchedule stores or removes the schedule of a group, and returns its next due time.
+func (p *player) changeSchedule(ctx context.Context, e Event) (time.Duration, error) {
+	if e.Action == Unschedule {
+		return 0, p.Unschedule(ctx, e.Job, e.Group)
+	}
+	schedule := scheduleOf(e)
+	if e.StartsNow {
+		schedule = schedule.StartingAt(time.Now())
+	}
+	next, err := p.Schedule(ctx, e.Job, e.Group, schedule, p.jobs[e.Job].payload(e.Payload))
+	return offset(next), err
 }

@@ -14,9 +14,6 @@ import (
 // In a cluster, calls and records have whole minutes.
 type Outcome map[string]*JobOutcome
 
-// Has reports whether a story was played.
-func (o Outcome) Has(s Story) bool { return o[s.Plans[0].Job.ID] != nil }
-
 // A JobOutcome is what a program has seen of one job.
 type JobOutcome struct {
 	Runs    map[RunID]*Run

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
@@ -96,7 +97,7 @@ func (p *player) options() chronos.Options {
 	options := chronos.Options{Node: "node"}
 	hooks := testhook.Of(&options)
 	hooks.Process = new(testhook.Process) // makes idle hours cheap
-	takeTurns(hooks)
+	hooks.Order = new(lockstep.Order)     // gives simultaneous work a fixed order
 	hooks.Raft = func(c *raftfsm.Config) {
 		giveRoom(c)
 		c.LogWrite = func() error {
@@ -104,9 +105,6 @@ func (p *player) options() chronos.Options {
 				time.Sleep(commitTakes)
 			}
 			return nil
-		}
-		if p.story.Entangled {
-			limitLevel(c)
 		}
 	}
 	return options

@@ -87,3 +87,10 @@ func (p *player) readStates(j *job) {
 		j.States[pause.Group] = state
 	}
 }
+
+func (p *player) readSchedules(j *job) {
+	for g, err := range p.Schedules(p.Ctx, j.Job.ID, "") {
+		p.Must(err)
+		j.States[g.Group] = State{Paused: g.Paused, Schedule: g.Schedule.String(), Payload: j.textOf(g.Payload), NextDue: offset(g.NextDue)}
+	}
+}

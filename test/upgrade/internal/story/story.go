@@ -2,8 +2,7 @@
 // seed gives the same story in every release, and a release plays it the same way each time, in a cluster to the minute.
 // So whatever differs between two outcomes is a change of behavior.
 //
-// The package is copied into the trees of earlier releases. The build tags level6 and level7 leave out what the releases
-// of those feature levels lack.
+// The package is copied into the tree of the last release, so it uses only what that release has, too.
 package story
 
 import (

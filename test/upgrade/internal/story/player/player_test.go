@@ -26,7 +26,7 @@ func TestPlay(t *testing.T) {
 				t.Fatal(err)
 			}
 			outcome := story.Play(t, story.Draw(seed))
-			if cluster, exists := story.DrawCluster(seed); exists && story.PlaysClusters {
+			if cluster, exists := story.DrawCluster(seed); exists {
 				maps.Copy(outcome, story.Play(t, cluster))
 			}
 			data, err := json.Marshal(outcome)
