@@ -95,7 +95,7 @@ linters:
             - github.com/chronos-go/chronos/internal/tracing$
           deny:
             - pkg: github.com/chronos-go/chronos/internal
-              desc: users may upgrade the root alone, so each internal name that another module uses is frozen; go through internal/bridge
+              desc: a published module reaches the insides of the root through few packages; go through internal/bridge
         leaves:
           list-mode: lax
           files: ["**/dispatch/**", "**/raftfsm/mesh/**", "!$test"]

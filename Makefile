@@ -206,17 +206,17 @@ screenshots: # of the dashboard, for the docs; look at them
 
 .PHONY: pin pin-check install-check apidiff release-check licences host host-cost
 
-pin: # the modules require the newest commit of each other, or PIN; commit the result
+pin: # the modules that have changed require the newest commit, or all require PIN; commit the result
 	./.ci/pin $(PIN)
 
 pin-check: # the commits that they require exist, and are new enough to build with
 	./.ci/pin -check
 
-install-check: # go get of each module at main, in a new module; go install of the command; earlier modules with this root
+install-check: # go get of each module at main, in a new module; go install of the command
 	./.ci/install-check
 
-# The commit with which apidiff compares a module that has no tag.
-API_BASE ?= baa7df4
+# The last release, with which apidiff compares a module that has no tag.
+API_BASE ?= 4b6e541
 
 apidiff: $(BIN)/apidiff # what has changed since the last tag
 	APIDIFF=$(BIN)/apidiff ./.ci/apidiff $(API_BASE)
