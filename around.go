@@ -40,11 +40,6 @@ type Call struct {
 // attempt.
 type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
 
-// Middleware is another name for Around, as other job libraries use it.
-//
-// Deprecated: Use [Around].
-type Middleware = Around
-
 // dispatchMiddleware adapts Options.Around and Options.OnFailure to the dispatcher.
 func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
 	if s.options.OnFailure != nil {

@@ -57,7 +57,7 @@ const (
 // The executions keep their due times and have OriginBackfill. They run even if the job has already run for the same
 // due times.
 func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
-	out, err := s.backfill(ctx, id, req, commit.Need{})
+	out, err := s.StartBackfill(ctx, id, req)
 	return out.Created, err
 }
 
@@ -70,12 +70,7 @@ type StartedBackfill struct {
 
 // StartBackfill is like [Scheduler.Backfill], and also returns the ID of the backfill. Pass the ID to
 // [Scheduler.BackfillStatus] to see the progress, or to [Scheduler.CancelBackfill].
-func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
-	return s.backfill(ctx, id, req, commit.Need{Level: raftfsm.Level4, Field: "StartBackfill"}) // for the record of its progress
-}
-
-// backfill runs a job for past due times, in several commands if there are many.
-func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needs commit.Need) (out StartedBackfill, err error) {
+func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (out StartedBackfill, err error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check(s.now()))
 	if err != nil {
 		return out, err
@@ -101,9 +96,6 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if req.DryRun {
 		return s.planBackfill(id, req.id(s.uniqueID(unique)), dues)
 	}
-	if req.Overlap == OverlapQueue {
-		needs = commit.Need{Level: raftfsm.Level4, Field: "BackfillRequest.Overlap"}
-	}
 	out.ID = req.id(s.uniqueID(unique))
 	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILLED, Selection: periodInWords("due", req.From, req.To), Note: req.Note}
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
@@ -112,9 +104,8 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 		duesPerCommand = max(1, backfillChunk/max(1, len(s.node.HasVoteByMember())))
 	}
 	for some := range slices.Chunk(dues, duesPerCommand) {
-		counted := max(needs.Level, s.node.Level()) >= raftfsm.Level4
-		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: counted}
-		o, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}}))
+		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: true}
+		o, err := c.Commit(ctx, commit.Fixed(&raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}}))
 		if err != nil {
 			return out, err
 		}
@@ -272,7 +263,7 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 		// Each command cancels some, and returns where to continue, or "" at the end.
 		for from, more := "", true; more; more = from != "" {
 			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: alsoStarted}
-			step, err := c.Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}}))
+			step, err := c.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}}))
 			if err != nil {
 				return n, err
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups/autobackup"
 	"github.com/chronos-go/chronos/internal/backups/restore"
-	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -407,9 +406,6 @@ func (s *Scheduler) restoreAtStart(ctx context.Context, start restore.Start) err
 func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) error {
 	ctx, cancel := s.node.UntilCutOff(ctx)
 	defer cancel()
-	if err := s.commits.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups"}); err != nil {
-		return err
-	}
 	claim := &raftfsm.ClaimBackup{Number: number, Ticket: ticket}
 	res, err := s.commits.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_ClaimBackup{ClaimBackup: claim}})
 	return cmp.Or(err, errs.ResultError(res))

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -39,40 +38,35 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// TestRestoreBringsItsIndex: from feature level 6 on, the query index is complete when Restore returns, after a few
-// log entries. Below, the nodes get the records alone, and build it in steps.
+// TestRestoreBringsItsIndex: the query index is complete when Restore returns, after a few log entries.
 func TestRestoreBringsItsIndex(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{raftfsm.Level5, raftfsm.Level6} {
-		options := Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)}
-		options.hooks.Raft = func(cfg *raftfsm.Config) { cfg.MaxLevel = level }
-		open := func() *Scheduler {
-			s, err := New(options)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = s.Close() })
-			return s
-		}
-		jobs := make([]Job, 2_500)
-		for i := range jobs {
-			jobs[i] = Job{ID: fmt.Sprint("job-", i), Handler: "h"}
-		}
-		var saved bytes.Buffer
-		old, s := open(), open()
-		_, err := old.PutAll(t.Context(), jobs)
-		if err := errors.Join(err, old.Backup(t.Context(), &saved), s.Sync(t.Context())); err != nil {
+	open := func() *Scheduler {
+		s, err := New(Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
 			t.Fatal(err)
 		}
-		var index *store.QueryIndex
-		before := s.Status().AppliedIndex
-		err = errors.Join(s.Restore(t.Context(), &saved), s.node.Store().Verify(t.Context()), s.viewStore(func(r *store.Reader) (err error) {
-			index, err = r.QueryIndex()
-			return err
-		}))
-		entries := s.Status().AppliedIndex - before
-		if err != nil || level == raftfsm.Level6 && (!index.GetComplete() || index.GetJobs() != uint64(len(jobs)) || entries > 8) {
-			t.Errorf("at level %d, after %d entries the index is %v: %v", level, entries, index, err)
-		}
+		t.Cleanup(func() { _ = s.Close() })
+		return s
+	}
+	jobs := make([]Job, 2_500)
+	for i := range jobs {
+		jobs[i] = Job{ID: fmt.Sprint("job-", i), Handler: "h"}
+	}
+	var saved bytes.Buffer
+	old, s := open(), open()
+	_, err := old.PutAll(t.Context(), jobs)
+	if err := errors.Join(err, old.Backup(t.Context(), &saved), s.Sync(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	var index *store.QueryIndex
+	before := s.Status().AppliedIndex
+	err = errors.Join(s.Restore(t.Context(), &saved), s.node.Store().Verify(t.Context()), s.viewStore(func(r *store.Reader) (err error) {
+		index, err = r.QueryIndex()
+		return err
+	}))
+	entries := s.Status().AppliedIndex - before
+	if err != nil || !index.GetComplete() || index.GetJobs() != uint64(len(jobs)) || entries > 8 {
+		t.Errorf("after %d entries the index is %v: %v", entries, index, err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -57,9 +56,6 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 		}
 		left := q.Limit // without a limit it goes below 0, and never ends the list
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []JobChange, more bool, err error) {
-			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
-				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
-			}
 			err = eachChange(r, q.Job, before, func(id store.ChangeID, c JobChange) bool {
 				more = len(items) == ledger.PageSize
 				if more {
@@ -246,9 +242,6 @@ func (s *Scheduler) NotableChanges(ctx context.Context, q NotableChangeQuery) it
 		}
 		listed := 0
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []NotableChange, more bool, err error) {
-			if level := r.Applied().GetLevel(); level < raftfsm.Level6 {
-				return nil, false, fmt.Errorf("%w: deployments and bulk actions are recorded from feature level 6 on, and level %d is in use", ErrConflict, level)
-			}
 			if list.Unstored, err = notableRestores(r); err != nil {
 				return nil, false, err
 			}

@@ -520,12 +520,8 @@ func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, 
 	}, nil
 }
 
-// recordRecovery adds a recovery to the notable changes. It does not raise the feature level for that, and only logs
-// a failure, because the recovery is done either way.
+// recordRecovery adds a recovery to the notable changes. It only logs a failure, because the recovery is done either way.
 func (s *Scheduler) recordRecovery(ctx context.Context, plan raftfsm.RecoveryPlan, actor string) {
-	if s.node.Level() < raftfsm.Level7 {
-		return
-	}
 	c := s.commits.Call(actor)
 	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_RECOVERED, Selection: "plan " + plan.Epoch, Nodes: plan.Survivors}
 	barrier := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}

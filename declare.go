@@ -228,11 +228,6 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 	if len(bad) > 0 {
 		return nil, &DeclareError{Jobs: bad}
 	}
-	// A member that is too old refuses the list before its revision is announced.
-	at, highest := commit.HighestNeed(s.node.Level(), len(jobs), func(i int) commit.Need { return jobs[i].needs() })
-	if err := s.commits.AwaitMembers(ctx, highest); err != nil {
-		return nil, fmt.Errorf("job %s: %w", jobs[at].ID, err)
-	}
 	return s.newDeclaration(c, declaredList{owner: owner, jobs: jobs, index: index, options: o}), nil
 }
 
@@ -466,7 +461,6 @@ func (d *declaration) mayChange(id string, job *store.Job) bool {
 func (d *declaration) putJobs(ctx context.Context) error {
 	err := d.CommitEach(ctx, commit.Changes{
 		Count:   len(d.jobs),
-		Needs:   func(i int) commit.Need { return d.jobs[i].needs() },
 		Job:     func(i int) string { return d.jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
 		Done: func(i int, o commit.Outcome) error {
@@ -524,7 +518,7 @@ func (d *declaration) putCommand(ctx context.Context, i int, stored planner.Stor
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
 // stored job is the same.
 func (s *Scheduler) putOwned(ctx context.Context, c *commit.Call, job *Job, owner string, old planner.StoredJob) (*raftfsm.Command, error) {
-	def, err := job.definitionReplacing(old.Job.GetDefinition(), s.node.Level())
+	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
 	}

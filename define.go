@@ -333,7 +333,7 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 
 // entryOf returns a job as a roster has it.
 func (s *Scheduler) entryOf(job *Job) (roster.Entry, error) {
-	def, err := job.definitionReplacing(nil, s.node.Level())
+	def, err := job.definitionReplacing(nil)
 	if err != nil {
 		return roster.Entry{}, err
 	}
@@ -441,17 +441,13 @@ func (l *definitions) refuse(d *definedJob, why error) {
 func (s *Scheduler) checkDefined(ctx context.Context) error {
 	good, _ := s.defined.split()
 	jobs := jobsOf(good)
-	_, highest := commit.HighestNeed(s.node.Level(), len(jobs), func(i int) commit.Need { return jobs[i].needs() })
-	if err := s.commits.AwaitMembers(ctx, highest); err != nil && !errs.IsRefusal(err) {
-		return err
-	}
 	problems := make([]error, len(jobs))
 	_, bad := s.checkList(jobs, s.options.Owner)
 	for _, j := range bad {
 		problems[j.Index] = j.Err
 	}
 	for i, d := range good {
-		switch err := cmp.Or(problems[i], s.commits.CheckMembers(jobs[i].needs()), s.checkOwnerOf(d.job.ID)); {
+		switch err := cmp.Or(problems[i], s.checkOwnerOf(d.job.ID)); {
 		case errs.IsRefusal(err):
 			s.defined.refuse(d, err)
 		case err != nil:

@@ -131,11 +131,10 @@ func (e groupEnding) hasWork(ctx context.Context) (bool, error) {
 
 func isUndismissed(x *store.Execution) bool { return !x.Dismissed }
 
-// pause needs the level of the dismissals, so that a refusal comes before the first change.
 func (e groupEnding) pause(ctx context.Context) error {
 	e.hidePause()
 	body := &raftfsm.Command_PauseGroup{PauseGroup: &raftfsm.PauseGroup{Job: e.q.Job, Group: e.q.Group}}
-	_, err := e.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level7, Field: "EndGroup"}, &raftfsm.Command{Note: store.EndingNote, Body: body}))
+	_, err := e.Commit(ctx, commit.Fixed(&raftfsm.Command{Note: store.EndingNote, Body: body}))
 	return err
 }
 

@@ -83,7 +83,7 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	}
 	q := Query{Job: id}
 	ctx = s.outliveOwnErasure(ctx, q)
-	err = c.DeleteInSteps(ctx, id, commit.Need{Level: raftfsm.Level6, Field: "DeleteOptions.Erase"}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	err = c.DeleteInSteps(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, DeleteOptions{Version: version, DropTriggers: true}, old), nil
 	})
 	if err != nil && !errors.Is(err, ErrNotFound) { // it may have been deleted before, and have left its history
@@ -96,9 +96,6 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	})
 	if err != nil {
 		return err
-	}
-	if job == nil && s.node.Level() < raftfsm.Level6 { // a refused call does not raise the level
-		return noJob(id)
 	}
 	// Erase even if the job is gone: records that retention has removed are still in the files, and followers may
 	// have copies of their results.
@@ -143,7 +140,7 @@ func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 	if age := e.s.options.Retention.Age; age > 0 {
 		body.ForgetBefore = e.s.now().Add(-age).UnixNano()
 	}
-	out, err := e.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level6, Field: "Erase"}, &raftfsm.Command{Body: &raftfsm.Command_BeginErasure{BeginErasure: body}}))
+	out, err := e.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_BeginErasure{BeginErasure: body}}))
 	e.number = out.Res.GetToken()
 	return err
 }

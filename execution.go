@@ -233,11 +233,6 @@ const (
 	WaitingGroupRate Waiting = "group_rate" // the time at which Concurrency.RatePerGroup lets its group go on
 )
 
-// WaitingRoom is another name for WaitingCapacity.
-//
-// Deprecated: Use [WaitingCapacity].
-const WaitingRoom Waiting = WaitingCapacity
-
 var (
 	statusNames = map[store.Status]Status{
 		store.Status_STATUS_PENDING: StatusPending, store.Status_STATUS_SUCCEEDED: StatusSucceeded,
@@ -344,24 +339,24 @@ func timeFrom(ns int64) time.Time {
 //
 // [prefetched]: https://github.com/chronos-go/chronos/blob/main/docs/queue.md#short-handlers
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{})
+	return s.cancel(ctx, id, &raftfsm.Cancel{})
 }
 
 // Terminate records an execution as ended at once, whether or not its handler respects its
 // context. A later result of the handler is refused.
 func (s *Scheduler) Terminate(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{Terminate: true})
+	return s.cancel(ctx, id, &raftfsm.Cancel{Terminate: true})
 }
 
 // cancel commits a Cancel command for an execution. body has its options.
-func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, body *raftfsm.Cancel) error {
+func (s *Scheduler) cancel(ctx context.Context, id string, body *raftfsm.Cancel) error {
 	var idErr error
 	body.Job, body.Execution, idErr = splitExecution(id)
 	c, err := s.beginCall(ctx, idErr)
 	if err != nil {
 		return err
 	}
-	o, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
+	o, err := c.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
 	if err != nil {
 		return s.explainIfRunning(body.Job, body.Execution, o.Res, err)
 	}
@@ -537,8 +532,6 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	return s.executionAfter(job, res), nil
 }
 
-var needsOfFailedSteps = commit.Need{Level: raftfsm.Level9, Field: "RedriveOptions.FailedSteps"}
-
 // redrive commits the commands that run one record again, or for the first time.
 func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec string, o RedriveOptions) (*raftfsm.Result, error) {
 	if err := c.MakeCurrent(ctx); err != nil {
@@ -560,15 +553,8 @@ func (s *Scheduler) redrive(ctx context.Context, c *commit.Call, job, exec strin
 		err := repair.Finish(ctx)
 		return repair.First, err
 	}
-	var needs commit.Need
-	switch {
-	case o.StartOver:
-		needs = commit.Need{Level: raftfsm.Level4, Field: "RedriveOptions.StartOver"}
-	case o.FailedSteps:
-		needs = needsOfFailedSteps
-	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver, FailedSteps: o.FailedSteps}
-	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
+	redriven, err := c.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
 		return nil, s.explainIfRunning(job, exec, redriven.Res, err)
 	}

@@ -39,7 +39,7 @@ func ExpireInPart(ctx context.Context, leader *Scheduler, node string) error {
 func PutUnchecked(ctx context.Context, s *Scheduler, id, handler string) error {
 	def := &store.Definition{Schedule: Every(time.Second).String(), Handler: handler, Retry: &store.Retry{MaxAttempts: 1}}
 	body := &raftfsm.Put{Job: id, Definition: def, NextDue: time.Now().Add(time.Second).UnixNano()}
-	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}}))
+	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}}))
 	return err
 }
 
@@ -47,6 +47,6 @@ func PutUnchecked(ctx context.Context, s *Scheduler, id, handler string) error {
 func TriggerUnchecked(ctx context.Context, s *Scheduler, id string) error {
 	exec := store.ExecutionKey(time.Now().UnixNano(), store.Origin_ORIGIN_TRIGGER, "1")
 	body := &raftfsm.Trigger{Job: id, Execution: exec}
-	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: body}}))
+	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: body}}))
 	return err
 }

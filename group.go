@@ -42,7 +42,7 @@ func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) err
 		return err
 	}
 	cmd := &raftfsm.Command{Note: note, Body: &raftfsm.Command_PauseGroup{PauseGroup: &raftfsm.PauseGroup{Job: job, Group: group}}}
-	_, err = c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level6, Field: "PauseGroup"}, cmd))
+	_, err = c.Commit(ctx, commit.Fixed(cmd))
 	return err
 }
 

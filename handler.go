@@ -151,9 +151,8 @@ type handlerCall struct {
 	lastCheckpoint *store.Checkpoint     // of an earlier attempt, nil if there is none
 	checkpoints    atomic.Uint64         // how many the handler has made with Checkpoint
 	readErr        atomic.Pointer[error] // set by fail
-	logged         atomic.Bool
-	detached       atomic.Bool // calls with its context do not need the record of its execution
-	actsOn         *Execution  // the failure, in a call of AfterFailure; an erasure removes both together
+	detached       atomic.Bool           // calls with its context do not need the record of its execution
+	actsOn         *Execution            // the failure, in a call of AfterFailure; an erasure removes both together
 	steps          steps.Runner
 	shared         agent.SharedPayload
 }
@@ -197,7 +196,7 @@ func (c *handlerCall) payload() ([]byte, error) {
 	case edited != nil:
 		const waitsForRoom = true // an error would use up an attempt
 		err := c.persist(c.ctx, waitsForRoom, func() error {
-			return c.node.commit(c.ctx, commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: edited}})
+			return c.node.commit(c.ctx, &raftfsm.Command{Body: &raftfsm.Command_KeepPayload{KeepPayload: edited}})
 		})
 		return bytes.Clone(edited.Payload), err
 	case c.shared.NeedsCopy():
@@ -448,9 +447,8 @@ func (n *handlerNode) source() ledger.Source {
 // searchSuccess searches the job's ledger backwards for a success that counts, from the key attempt.Previous on.
 func (c *handlerCall) searchSuccess(ctx context.Context, counts func(*store.Execution) bool) (out Success, err error) {
 	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
-	if c.attempt.Previous == "" {         // below feature level 4, assignments do not have it
-		_ = c.node.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level4, Field: "PreviousSuccess"}) // so that later ones do
-		before = store.KeyFloor(c.attempt.Due.UnixNano())                                                    // search all that were due earlier
+	if c.attempt.Previous == "" {         // an execution that has started in formats 1 to 3 lacks it
+		before = store.KeyFloor(c.attempt.Due.UnixNano()) // search all that were due earlier
 	}
 	for {
 		if out, before, err = c.searchPageForSuccess(before, counts); err != nil || out.ID != "" {
@@ -521,14 +519,8 @@ func successFrom(job, key string, x *store.Execution) Success {
 	return out
 }
 
-// log keeps a line with the attempt. Logs are stored only from feature level 4 on, so the first line
-// tries to enable that level.
-func (c *handlerCall) log(ctx context.Context, line []byte) {
-	if !c.logged.Swap(true) {
-		_ = c.node.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level4, Field: "NewLogHandler"})
-	}
-	c.node.agent.Log(c.attempt, line)
-}
+// log keeps a line with the attempt.
+func (c *handlerCall) log(line []byte) { c.node.agent.Log(c.attempt, line) }
 
 // Parents lists the executions that the current one follows (Job.Follow), oldest first. Call it in
 // a handler. A repeated attempt gets the same list. For other executions, and outside a handler, the
@@ -543,20 +535,20 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 
 // commit tries once to commit some commands of an attempt. It does without beginCall, because a handler may write while
 // Close waits for it.
-func (n *handlerNode) commit(ctx context.Context, need commit.Need, cmds ...*raftfsm.Command) error {
+func (n *handlerNode) commit(ctx context.Context, cmds ...*raftfsm.Command) error {
 	c := n.commits.Call("")
 	c.Source = raftfsm.FromHandler
-	return c.CommitEach(ctx, commit.FixedAll(need, cmds, func(_ int, o commit.Outcome) error { return o.Err }))
+	return c.CommitEach(ctx, commit.FixedAll(cmds, func(_ int, o commit.Outcome) error { return o.Err }))
 }
 
 // commitCheckpoint tries once to commit a checkpoint.
 func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint, shared *agent.SharedPayload) error {
 	cmds := []*raftfsm.Command{{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}}
-	keep := shared.Command(n.commits.Node().Level())
+	keep := shared.Command()
 	if keep != nil {
 		cmds = []*raftfsm.Command{keep, cmds[0]}
 	}
-	err := n.commit(ctx, commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, cmds...)
+	err := n.commit(ctx, cmds...)
 	if keep != nil && err == nil {
 		shared.NoteKept()
 	}
@@ -581,15 +573,6 @@ func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkp
 // every few seconds while it runs. The last lines of a process that crashes are only in out.
 func NewLogHandler(out io.Writer, newHandler func(w io.Writer) slog.Handler) slog.Handler {
 	return agent.LogHandler(newHandler(out), newHandler, attemptLogOf)
-}
-
-// LogHandler is like NewLogHandler, but passes all records on to next, and keeps them as plain text.
-//
-// Deprecated: It stores each record before next sees it. A password that next hides, for example with
-// ReplaceAttr, appears in Scheduler.Logs and the dashboard. Use [NewLogHandler].
-func LogHandler(next slog.Handler) slog.Handler {
-	asText := func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }
-	return agent.LogHandler(next, asText, attemptLogOf)
 }
 
 // attemptLogOf returns the function that keeps a line with the attempt of ctx, or nil outside an attempt.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -96,12 +95,9 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 }
 
 // definitionReplacing returns the definition of a valid job that replaces a stored one. It fails if
-// the job has SecretKept for a secret that is not stored. level is the feature level in use.
-func (j *Job) definitionReplacing(old *store.Definition, level uint32) (*store.Definition, error) {
+// the job has SecretKept for a secret that is not stored.
+func (j *Job) definitionReplacing(old *store.Definition) (*store.Definition, error) {
 	def := j.definition(old)
-	if level < raftfsm.Level7 { // older members do not know the field, and a default must not end the time for going back
-		def.QueueLateRuns = false
-	}
 	if j.Webhook == nil {
 		return def, nil
 	}
@@ -267,53 +263,4 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
 	out.Retiring = raftfsm.Retired(rec.Definition)
 	return out
-}
-
-// needs returns the feature level that a job needs, and the field that needs it. Each field needs the
-// level that introduced it, because older programs in the cluster would not understand it.
-func (j *Job) needs() commit.Need {
-	p := j.Placement
-	switch {
-	case j.Expires != 0:
-		return commit.Need{Level: raftfsm.Level9, Field: "Job.Expires"}
-	case j.Concurrency.RatePerGroup != 0:
-		return commit.Need{Level: raftfsm.Level7, Field: "Job.Concurrency.RatePerGroup"}
-	case j.Parallel != 0:
-		return commit.Need{Level: raftfsm.Level6, Field: "Job.Parallel"}
-	case j.PauseGroupOnFailure:
-		return commit.Need{Level: raftfsm.Level6, Field: "Job.PauseGroupOnFailure"}
-	case j.Webhook != nil && j.Webhook.SecretURL != "":
-		return commit.Need{Level: raftfsm.Level5, Field: "Job.Webhook.SecretURL"}
-	case j.RunAtStart:
-		return commit.Need{Level: raftfsm.Level5, Field: "Job.RunAtStart"}
-	case j.Concurrency.PerGroup != 0:
-		return commit.Need{Level: raftfsm.Level5, Field: "Job.Concurrency.PerGroup"}
-	case j.Overlap == OverlapQueue:
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.Overlap"}
-	case j.TriggerOverlap != "":
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.TriggerOverlap"}
-	case !j.Follow.isZero():
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.Follow"}
-	case j.Concurrency.Rate != 0:
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.Concurrency.Rate"}
-	case j.PauseAfterFailures != 0:
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.PauseAfterFailures"}
-	case j.Retention.Versions != 0:
-		return commit.Need{Level: raftfsm.Level4, Field: "Job.Retention.Versions"}
-	case j.Retry.MaxLost != 0:
-		return commit.Need{Level: raftfsm.Level3, Field: "Job.Retry.MaxLost"}
-	case schedule.NeedsLevel3(j.Schedule.builder.Specs()):
-		return commit.Need{Level: raftfsm.Level3, Field: "Job.Schedule"}
-	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
-		return commit.Need{Level: raftfsm.Level3, Field: "Job.Webhook.RetryCodes"}
-	case j.RunOnFullDisk:
-		return commit.Need{Level: raftfsm.Level3, Field: "Job.RunOnFullDisk"}
-	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
-		return commit.Need{Level: raftfsm.Level2, Field: "Job.Placement"}
-	case j.Concurrency.Key != "":
-		return commit.Need{Level: raftfsm.Level2, Field: "Job.Concurrency"}
-	case j.SucceedWithin != 0:
-		return commit.Need{Level: raftfsm.Level2, Field: "Job.SucceedWithin"}
-	}
-	return commit.Need{Level: raftfsm.LevelFirst, Field: ""}
 }

@@ -20,61 +20,60 @@ import (
 type jobField struct {
 	set       func(*Job)
 	with      func(*Job)
-	level     uint32 // feature level that it needs; 0: every release knows it
-	simulated bool   // Simulate respects it
+	simulated bool // Simulate respects it
 }
 
 // jobFields has every field of Job. CONTRIBUTING.md lists what a new one needs.
 var jobFields = map[string]jobField{
 	"Schedule":              {set: func(j *Job) { j.Schedule = Every(time.Hour) }, simulated: true},
-	"RunAtStart":            {set: func(j *Job) { j.RunAtStart = true }, level: raftfsm.Level5},
+	"RunAtStart":            {set: func(j *Job) { j.RunAtStart = true }},
 	"Handler":               {set: func(j *Job) { j.Handler = "another" }},
 	"Payload":               {set: func(j *Job) { j.Payload = []byte("x") }},
 	"Labels":                {set: func(j *Job) { j.Labels = map[string]string{"a": "b"} }},
 	"Description":           {set: func(j *Job) { j.Description = "x" }},
 	"Overlap":               {set: func(j *Job) { j.Overlap = OverlapAllowAll }, simulated: true},
-	"TriggerOverlap":        {set: func(j *Job) { j.TriggerOverlap = OverlapAllowAll }, level: raftfsm.Level4, simulated: true},
-	"Parallel":              {set: func(j *Job) { j.Parallel = 7 }, level: raftfsm.Level6, simulated: true},
-	"PauseGroupOnFailure":   {set: func(j *Job) { j.PauseGroupOnFailure = true }, level: raftfsm.Level6},
+	"TriggerOverlap":        {set: func(j *Job) { j.TriggerOverlap = OverlapAllowAll }, simulated: true},
+	"Parallel":              {set: func(j *Job) { j.Parallel = 7 }, simulated: true},
+	"PauseGroupOnFailure":   {set: func(j *Job) { j.PauseGroupOnFailure = true }},
 	"BufferMax":             {set: func(j *Job) { j.BufferMax = 7 }, with: func(j *Job) { j.Overlap = OverlapBufferAll }, simulated: true},
 	"Misfire":               {set: func(j *Job) { j.Misfire = MisfireSkip }},
 	"CatchUpMax":            {set: func(j *Job) { j.CatchUpMax = 7 }, with: func(j *Job) { j.Misfire = MisfireAll }},
 	"CatchUpWindow":         {set: func(j *Job) { j.CatchUpWindow = time.Hour }},
 	"StartDeadline":         {set: func(j *Job) { j.StartDeadline = time.Hour }},
-	"Expires":               {set: func(j *Job) { j.Expires = time.Hour }, level: raftfsm.Level9},
+	"Expires":               {set: func(j *Job) { j.Expires = time.Hour }},
 	"Retry.MaxAttempts":     {set: func(j *Job) { j.Retry.MaxAttempts = 7 }},
 	"Retry.Initial":         {set: func(j *Job) { j.Retry.Initial = time.Minute }},
 	"Retry.Multiplier":      {set: func(j *Job) { j.Retry.Multiplier = 3 }},
 	"Retry.Max":             {set: func(j *Job) { j.Retry.Max = time.Minute }},
 	"Retry.MaxElapsed":      {set: func(j *Job) { j.Retry.MaxElapsed = time.Hour }},
 	"Retry.NoJitter":        {set: func(j *Job) { j.Retry.NoJitter = true }},
-	"Retry.MaxLost":         {set: func(j *Job) { j.Retry.MaxLost = 7 }, level: raftfsm.Level3},
+	"Retry.MaxLost":         {set: func(j *Job) { j.Retry.MaxLost = 7 }},
 	"Delivery":              {set: func(j *Job) { j.Delivery = AtMostOnce }},
 	"Timeout":               {set: func(j *Job) { j.Timeout = time.Hour }},
-	"Placement.Labels":      {set: func(j *Job) { j.Placement.Labels = map[string]string{"a": "b"} }, level: raftfsm.Level2},
-	"Placement.EveryNode":   {set: func(j *Job) { j.Placement.EveryNode = true }, level: raftfsm.Level2, simulated: true},
-	"Placement.Sticky":      {set: func(j *Job) { j.Placement.Sticky = true }, level: raftfsm.Level2},
-	"Concurrency.Key":       {set: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level2},
-	"Concurrency.Limit":     {set: func(j *Job) { j.Concurrency.Limit = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level2},
-	"Follow.Job":            {set: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
-	"Follow.Labels":         {set: func(j *Job) { j.Follow.Labels = map[string]string{"a": "b"} }, level: raftfsm.Level4, simulated: true},
-	"Follow.On":             {set: func(j *Job) { j.Follow.On = FollowAny }, with: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
-	"Follow.Each":           {set: func(j *Job) { j.Follow.Each = true }, with: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
-	"Concurrency.Rate":      {set: func(j *Job) { j.Concurrency.Rate = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level4, simulated: true},
-	"Concurrency.Per":       {set: func(j *Job) { j.Concurrency.Per = time.Hour }, with: func(j *Job) { j.Concurrency = Concurrency{Key: "x", Rate: 7} }, level: raftfsm.Level4, simulated: true},
-	"Concurrency.PerGroup":  {set: func(j *Job) { j.Concurrency.PerGroup = 7 }, level: raftfsm.Level5, simulated: true},
+	"Placement.Labels":      {set: func(j *Job) { j.Placement.Labels = map[string]string{"a": "b"} }},
+	"Placement.EveryNode":   {set: func(j *Job) { j.Placement.EveryNode = true }, simulated: true},
+	"Placement.Sticky":      {set: func(j *Job) { j.Placement.Sticky = true }},
+	"Concurrency.Key":       {set: func(j *Job) { j.Concurrency.Key = "x" }},
+	"Concurrency.Limit":     {set: func(j *Job) { j.Concurrency.Limit = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }},
+	"Follow.Job":            {set: func(j *Job) { j.Follow.Job = "x" }, simulated: true},
+	"Follow.Labels":         {set: func(j *Job) { j.Follow.Labels = map[string]string{"a": "b"} }, simulated: true},
+	"Follow.On":             {set: func(j *Job) { j.Follow.On = FollowAny }, with: func(j *Job) { j.Follow.Job = "x" }, simulated: true},
+	"Follow.Each":           {set: func(j *Job) { j.Follow.Each = true }, with: func(j *Job) { j.Follow.Job = "x" }, simulated: true},
+	"Concurrency.Rate":      {set: func(j *Job) { j.Concurrency.Rate = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, simulated: true},
+	"Concurrency.Per":       {set: func(j *Job) { j.Concurrency.Per = time.Hour }, with: func(j *Job) { j.Concurrency = Concurrency{Key: "x", Rate: 7} }, simulated: true},
+	"Concurrency.PerGroup":  {set: func(j *Job) { j.Concurrency.PerGroup = 7 }, simulated: true},
 	"Priority":              {set: func(j *Job) { j.Priority = 7 }},
 	"MaxRuns":               {set: func(j *Job) { j.MaxRuns = 7 }, simulated: true},
 	"RemoveAfter":           {set: func(j *Job) { j.RemoveAfter = true }},
 	"PauseOnFailure":        {set: func(j *Job) { j.PauseOnFailure = true }},
-	"PauseAfterFailures":    {set: func(j *Job) { j.PauseAfterFailures = 7 }, level: raftfsm.Level4},
-	"RunOnFullDisk":         {set: func(j *Job) { j.RunOnFullDisk = true }, level: raftfsm.Level3},
-	"SucceedWithin":         {set: func(j *Job) { j.SucceedWithin = time.Hour }, level: raftfsm.Level2},
+	"PauseAfterFailures":    {set: func(j *Job) { j.PauseAfterFailures = 7 }},
+	"RunOnFullDisk":         {set: func(j *Job) { j.RunOnFullDisk = true }},
+	"SucceedWithin":         {set: func(j *Job) { j.SucceedWithin = time.Hour }},
 	"Retention.Age":         {set: func(j *Job) { j.Retention.Age = time.Hour }},
 	"Retention.Count":       {set: func(j *Job) { j.Retention.Count = 7 }},
-	"Retention.Versions":    {set: func(j *Job) { j.Retention.Versions = 7 }, level: raftfsm.Level4},
+	"Retention.Versions":    {set: func(j *Job) { j.Retention.Versions = 7 }},
 	"Webhook.URL":           {set: func(j *Job) { j.Webhook.URL = "https://example.com" }, with: webhook},
-	"Webhook.SecretURL":     {set: func(j *Job) { j.Webhook.SecretURL = "x" }, with: webhook, level: raftfsm.Level5},
+	"Webhook.SecretURL":     {set: func(j *Job) { j.Webhook.SecretURL = "x" }, with: webhook},
 	"Webhook.Method":        {set: func(j *Job) { j.Webhook.Method = "PUT" }, with: webhook},
 	"Webhook.Headers":       {set: func(j *Job) { j.Webhook.Headers = map[string]string{"X-A": "b"} }, with: webhook},
 	"Webhook.SecretHeaders": {set: func(j *Job) { j.Webhook.SecretHeaders = map[string]Secret{"X-A": "b"} }, with: webhook},
@@ -83,7 +82,7 @@ var jobFields = map[string]jobField{
 	"Webhook.Bearer":        {set: func(j *Job) { j.Webhook.Bearer = "x" }, with: webhook},
 	"Webhook.Secrets":       {set: func(j *Job) { j.Webhook.Secrets = []Secret{"x"} }, with: webhook},
 	"Webhook.SuccessCodes":  {set: func(j *Job) { j.Webhook.SuccessCodes = []int{200} }, with: webhook},
-	"Webhook.RetryCodes":    {set: func(j *Job) { j.Webhook.RetryCodes = []int{404} }, with: webhook, level: raftfsm.Level3},
+	"Webhook.RetryCodes":    {set: func(j *Job) { j.Webhook.RetryCodes = []int{404} }, with: webhook},
 	"Webhook.MaxResponse":   {set: func(j *Job) { j.Webhook.MaxResponse = 7 }, with: webhook},
 	"Webhook.FollowRedirects": {
 		set: func(j *Job) { j.Webhook.FollowRedirects = 7 }, with: webhook,
@@ -91,13 +90,12 @@ var jobFields = map[string]jobField{
 	"Webhook.PauseOnGone": {set: func(j *Job) { j.Webhook.PauseOnGone = true }, with: webhook},
 	"Webhook.ContentType": {set: func(j *Job) { j.Webhook.ContentType = "text/plain" }, with: webhook},
 
-	"Concurrency.RatePerGroup": {set: func(j *Job) { j.Concurrency.RatePerGroup = 7 }, level: raftfsm.Level7, simulated: true},
+	"Concurrency.RatePerGroup": {set: func(j *Job) { j.Concurrency.RatePerGroup = 7 }, simulated: true},
 }
 
 func webhook(j *Job) { j.Handler, j.Webhook = "", &Webhook{URL: "http://localhost"} }
 
-// TestJobFields fails if a field of Job is not stored, is not read back, is put into a log that
-// an older member of the cluster does not understand, or is unknown to Simulate.
+// TestJobFields fails if a field of Job is not stored, is not read back, or is unknown to Simulate.
 func TestJobFields(t *testing.T) {
 	for _, name := range fieldNames(reflect.TypeFor[Job](), "") {
 		if _, known := jobFields[name]; !known {
@@ -126,9 +124,6 @@ func TestJobFields(t *testing.T) {
 		changes := base.Diff(job)
 		if len(changes) != 1 || !sameField(changes[0].Field, name) {
 			t.Errorf("Job.%s is not what Job.Diff finds: %v", name, changes)
-		}
-		if level := job.needs().Level; level != max(field.level, raftfsm.LevelFirst) {
-			t.Errorf("Job.%s asks for feature level %d, want %d: see Job.level", name, level, field.level)
 		}
 		var schedules schedule.BuilderCache
 		before, err := base.simulated(nil, &schedules)
@@ -168,29 +163,13 @@ func fieldNames(of reflect.Type, path string) (out []string) {
 	return out
 }
 
-// TestLevelsInDocs: docs/upgrading.md names the highest feature level, and each field at the level that it needs. The
-// levels from before the first release are in docs/upgrading-early.md.
-func TestLevelsInDocs(t *testing.T) {
+func TestHighestLevelIsInTheManual(t *testing.T) {
 	page, err := os.ReadFile("docs/upgrading.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !regexp.MustCompile(fmt.Sprintf(`(?m)^\| %d \|`, raftfsm.Level)).Match(page) {
 		t.Errorf("docs/upgrading.md does not say what needs feature level %d", raftfsm.Level)
-	}
-	early, err := os.ReadFile("docs/upgrading-early.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, f := range jobFields {
-		if f.level <= raftfsm.LevelFirst {
-			continue
-		}
-		group, _, _ := strings.Cut(name, ".")
-		row := regexp.MustCompile(fmt.Sprintf("(?m)^\\| %d \\|.*`(%s|%s)`", f.level, regexp.QuoteMeta(name), group))
-		if !row.Match(page) && !row.Match(early) {
-			t.Errorf("docs/upgrading.md does not say that Job.%s needs feature level %d", name, f.level)
-		}
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -443,9 +442,6 @@ func (s *Scheduler) PrunedUpTo(ctx context.Context, q Query) (time.Time, error) 
 	}
 	var pruned *store.Pruned
 	err = s.view(func(r *store.Reader) (err error) {
-		if level := r.Applied().GetLevel(); level < raftfsm.Level6 {
-			return fmt.Errorf("%w: what retention removes is noted from feature level 6 on, and level %d is in use", ErrConflict, level)
-		}
 		pruned, err = prunedOf(r, q.Job)
 		return err
 	})

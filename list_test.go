@@ -136,29 +136,10 @@ func (m *ledgerModel) compare(t *testing.T, s *Scheduler, queries int, when stri
 // TestQueriesAgainstModel: each query has the same answer without the query index, while it is built, and from it.
 func TestQueriesAgainstModel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := New(olderDirectory(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = s.Close() }()
-		synctest.Wait()
+		s := withoutQueryIndex(t)
 		m := newLedgerModel(t, s, 3_000)
-		raise := func(level uint32) {
-			if err := s.node.RaiseTo(t.Context(), level, "the test needs it"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		raise(raftfsm.Level4)
-		s.completeIndex(t) // that of failures, as a leader of an older release does
-		m.compare(t, s, 40, "at level 4")
-		for _, q := range []Query{
-			{Status: []Status{StatusFailed}}, {Status: []Status{StatusTimedOut, StatusCanceled}, After: m.all[1_000].ID, Limit: 20},
-		} {
-			if got, want := idsOf(t, s.Executions(t.Context(), q), 0), m.answer(q); len(want) == 0 || !slices.Equal(got, want) {
-				t.Errorf("at level 4, %+v: %d failures, want %d", q, len(got), len(want))
-			}
-		}
-		raise(raftfsm.Level5)
+		m.compare(t, s, 40, "without the index")
+		s.extendIndex(t)
 		m.compare(t, s, 20, "while the index is built")
 		s.completeIndex(t)
 		m.compare(t, s, 300, "with the index")
@@ -176,27 +157,27 @@ func TestQueriesAgainstModel(t *testing.T) {
 	})
 }
 
-// completeIndex makes all steps of the index that the feature level has.
+// extendIndex makes one step of the indexes, and reports whether one was left.
+func (s *Scheduler) extendIndex(t testing.TB) bool {
+	t.Helper()
+	res, err := s.commits.Propose(t.Context(), &raftfsm.Command{Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res.Changed
+}
+
 func (s *Scheduler) completeIndex(t testing.TB) {
 	t.Helper()
-	for more := true; more; {
-		res, err := s.commits.Propose(t.Context(), &raftfsm.Command{Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		more = res.Changed
+	for s.extendIndex(t) {
 	}
 }
 
-// TestRunBuildsTheQueryIndex: Run completes the query index when the level has risen to 5, and builds no other before.
+// TestRunBuildsTheQueryIndex: Run completes the query index of an old state.
 func TestRunBuildsTheQueryIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := New(olderDirectory(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = s.Close() }()
-		synctest.Wait()
+		s := withoutQueryIndex(t)
+		var err error
 		tx, now := s.node.Store().Begin(), time.Now().UnixNano()
 		for i := range 2_100 { // three steps
 			x := &store.Execution{Generation: 1, Due: now, EndedAt: now, Status: store.Status_STATUS_FAILED}
@@ -209,23 +190,16 @@ func TestRunBuildsTheQueryIndex(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- s.Run(ctx) }()
 		defer func() { cancel(); <-ended }()
-		for _, level := range []uint32{raftfsm.Level4, raftfsm.Level5} {
-			time.Sleep(time.Second)
-			if err := s.node.RaiseTo(ctx, level, "the test needs it"); err != nil {
-				t.Fatal(err)
+		time.Sleep(time.Second)
+		err = s.view(func(r *store.Reader) error {
+			index, err := r.QueryIndex()
+			if !index.GetComplete() {
+				t.Errorf("the query index is %v", index)
 			}
-			time.Sleep(time.Second)
-			err := s.view(func(r *store.Reader) error {
-				failures, failuresErr := r.FailureIndex()
-				queries, err := r.QueryIndex()
-				if failures != nil || queries.GetComplete() != (level == raftfsm.Level5) {
-					t.Errorf("at level %d, the index of failures is %v, and the query index %v", level, failures, queries)
-				}
-				return errors.Join(failuresErr, err)
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
 	})
 }
@@ -265,20 +239,20 @@ func (s *Scheduler) countReads(t *testing.T, q Query) (reads, found int) {
 	return reads, found
 }
 
-// olderDirectory returns options with a directory that a program of feature level 2 has created.
-func olderDirectory(t testing.TB) Options {
+// withoutQueryIndex returns a scheduler whose query index has yet to be built, as after the upgrade of an old state.
+func withoutQueryIndex(t *testing.T) *Scheduler {
 	t.Helper()
-	o := Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
-	older := o
-	older.hooks.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
-	s, err := New(older)
-	if err == nil {
-		err = s.Close()
-	}
+	s, err := New(Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return o
+	t.Cleanup(func() { _ = s.Close() })
+	synctest.Wait()
+	tx := s.node.Store().Begin()
+	if err := errors.Join(tx.RestartQueryIndex(), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	return s
 }
 
 // At first the store has no failures, so each one that is reported comes from a kept result.

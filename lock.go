@@ -54,7 +54,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		}
 		return nil // it was released before
 	}
-	o, err := l.s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, l.releaseCommand()))
+	o, err := l.s.commits.Call("").Commit(ctx, commit.Fixed(l.releaseCommand()))
 	if err != nil && o.Res == nil {
 		l.s.agent.Commit(l.releaseCommand()) // repeats it until it is committed
 		return errs.Uncertain(err)
@@ -123,7 +123,7 @@ func (s *Scheduler) acquireLock(name string) acquired {
 	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
 	ask := func() (commit.Outcome, error) {
 		cmd := &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}}
-		return s.commits.Call("").Commit(context.Background(), commit.Fixed(commit.Need{}, cmd))
+		return s.commits.Call("").Commit(context.Background(), commit.Fixed(cmd))
 	}
 	o, err := ask()
 	mayBeGranted := errors.Is(err, ErrUncertain)

@@ -35,7 +35,7 @@ func (s *Scheduler) makeParts() {
 	s.fillBridge()
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{
-		View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() },
+		View: s.view, Schedules: &s.schedules,
 		HadJob: func(job string) bool { return s.notes().HadJob(job) },
 	}
 	s.planner = planner.New(s.plannerConfig())
@@ -143,9 +143,6 @@ func (s *Scheduler) agentConfig() agent.Config {
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
 		Propose: s.proposeWithRelease, ResultError: errs.ResultError,
-		EnableLevel: func(ctx context.Context, level uint32, feature string) {
-			_ = s.commits.RaiseLevelSoon(ctx, commit.Need{Level: level, Field: feature}) // the agent asks again
-		},
 		RemoveAbortedRestore: s.restorer.RemoveAborted,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload, LoadsFailure: isAfterFailure,
@@ -253,11 +250,9 @@ func (s *Scheduler) proposeWithRelease(ctx context.Context, c *raftfsm.Command) 
 	if c.GetOpen().GetCapacity() == 0 || s.hasAccepted.Load() {
 		return s.commits.Propose(ctx, c)
 	}
-	if s.node.Level() >= raftfsm.Level6 {
-		c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_DEPLOYED, Owner: s.options.Owner, Release: s.options.Release}
-		if c.PartOf.Release == "" {
-			c.PartOf.Release = agent.BuiltRelease()
-		}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_DEPLOYED, Owner: s.options.Owner, Release: s.options.Release}
+	if c.PartOf.Release == "" {
+		c.PartOf.Release = agent.BuiltRelease()
 	}
 	res, err := s.commits.Propose(ctx, c)
 	s.hasAccepted.Store(err == nil && res.Code == raftfsm.Code_CODE_OK)

@@ -1,7 +1,6 @@
 package chronos
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,14 +26,6 @@ import (
 // (Job.SucceedWithin).
 func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
 	return s.pause(ctx, id, PauseOptions{Note: note}, checkText("note", note, maxNote))
-}
-
-// PauseUntil is Pause with an end: at that time the job resumes.
-//
-// Deprecated: Use [Scheduler.PauseWith] with PauseOptions.Until. Unlike PauseUntil, it accepts the zero time,
-// and then pauses without an end.
-func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, note string) error {
-	return s.pause(ctx, id, PauseOptions{Until: until, Note: note}, cmp.Or(checkText("note", note, maxNote), checkPauseEnd("until", until, s.now())))
 }
 
 // PauseOptions has the options of PauseWith and PauseAllWith. The zero value pauses as Pause does.
@@ -65,7 +56,7 @@ func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invali
 	if err != nil {
 		return err
 	}
-	change := commit.Fixed(o.needs(), o.command(id))
+	change := commit.Fixed(o.command(id))
 	var before *store.Schedule
 	if !o.Until.IsZero() { // the log names the pause that this one replaces, which another node may just have stored
 		if err := c.MakeCurrent(ctx); err != nil {
@@ -118,17 +109,6 @@ func checkPauseEnd(field string, until, now time.Time) error {
 	return nil
 }
 
-// needs returns the feature level that a pause needs.
-func (o PauseOptions) needs() commit.Need {
-	switch {
-	case o.HoldAll:
-		return commit.Need{Level: raftfsm.Level5, Field: "PauseOptions.HoldAll"}
-	case !o.Until.IsZero():
-		return commit.Need{Level: raftfsm.Level4, Field: "PauseUntil"}
-	}
-	return commit.Need{}
-}
-
 // command makes the command that pauses a job.
 func (o PauseOptions) command(id string) *raftfsm.Command {
 	body := &raftfsm.Pause{Job: id, HoldAll: o.HoldAll}
@@ -152,7 +132,7 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 		return invalid("due", "is required: the JobState.NextDue that a read gave")
 	}
 	cmd := &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}}
-	_, err = c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "SkipRun"}, cmd))
+	_, err = c.Commit(ctx, commit.Fixed(cmd))
 	return err
 }
 
@@ -209,7 +189,6 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	pause := o.command("").GetPause()
 	return s.setPaused(ctx, c, sel, pauseChange{
 		pauses: true,
-		needs:  o.needs(),
 		// A job that has only paused itself must learn of the request, or its return to the code would resume it.
 		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPausedFrom != 0 },
 		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
@@ -236,7 +215,6 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 // A pauseChange pauses or resumes jobs.
 type pauseChange struct {
 	pauses  bool
-	needs   commit.Need
 	changes func(*store.Schedule) bool // reports whether the command would change a job in this state
 	command func(id string, old planner.StoredJob) (*raftfsm.Command, error)
 	skipped func(id string) // learns of each selected job that needs no command
@@ -324,7 +302,6 @@ func (s *Scheduler) commitPaused(ctx context.Context, c *commit.Call, p pauseCha
 	err = c.CommitEach(ctx, commit.Changes{
 		Count:   len(ids),
 		Read:    read,
-		Needs:   func(int) commit.Need { return p.needs },
 		Job:     func(i int) string { return ids[i] },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return p.command(ids[i], old) },
 		Done: func(i int, o commit.Outcome) error {

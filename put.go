@@ -43,7 +43,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err != nil {
 		return Job{}, err
 	}
-	o, err := c.Commit(ctx, commit.Change{Needs: job.needs(), Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	o, err := c.Commit(ctx, commit.Change{Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		cmd, err := s.checkedPutCommand(ctx, c, &job, old)
 		if cmd.GetId() != nil { // all callers that create this job share the ID
 			err = c.MarkBegun(ctx)
@@ -77,7 +77,7 @@ func (s *Scheduler) checkedPutCommand(ctx context.Context, c *commit.Call, job *
 // The errors are those of Put, including ErrConflict for Job.Version. Check uses what this node
 // knows; in a cluster, call Sync first to bring it up to date.
 func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes bool, err error) {
-	c, err := s.beginCall(ctx, s.checkJob(&job), s.commits.CheckMembers(job.needs()))
+	c, err := s.beginCall(ctx, s.checkJob(&job))
 	if err != nil {
 		return Job{}, false, err
 	}
@@ -131,7 +131,6 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 	}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count: len(jobs),
-		Needs: func(i int) commit.Need { return jobs[i].needs() },
 		Job:   func(i int) string { return jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			cmd, err := s.putJobCommand(ctx, c, &jobs[i], old)
@@ -208,7 +207,7 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, c *commit.Call, id stri
 
 // putJobCommand makes the command that puts a valid job in place of what is stored.
 func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
-	def, err := job.definitionReplacing(old.Job.GetDefinition(), s.node.Level())
+	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
 	}
@@ -219,11 +218,6 @@ func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job,
 // old is the job as this node has read it; the state machine notices if that is outdated.
 func (s *Scheduler) putCommand(ctx context.Context, c *commit.Call, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
-	if raftfsm.MayOverfillBuffer(old.Job.GetDefinition(), def, old.State) { // the leader then raises the level
-		if err := c.RefuseIfLevelIsKept(commit.Need{Level: raftfsm.Level5, Field: "Job.Overlap with a large backlog"}); err != nil {
-			return nil, err
-		}
-	}
 	if !unchanged { // an edit could drop a run that is about to start, so it may wait up to a second
 		if err := s.letImminentRunStart(ctx, job.ID, def, old); err != nil {
 			return nil, err
@@ -245,9 +239,7 @@ func (s *Scheduler) putCommand(ctx context.Context, c *commit.Call, job *Job, de
 	put.NextDue = due.Next
 	put.ReturnsFrom = due.ReturnsFrom
 	put.LeftOut = due.LeftOut
-	if s.node.Level() >= raftfsm.Level6 {
-		put.MovedDue = due.MovedDue
-	}
+	put.MovedDue = due.MovedDue
 	put.Overdue = due.Missed // missed due times that are recorded, and do not run
 	cmd.Id = due.CommandID   // set if several nodes may put this job at once, so that it is created only once
 	return cmd, nil
@@ -277,7 +269,7 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 	// Declare at every start, so a declared job (one with an owner) starts over only if it has a Version.
 	startOver := ownerOf(def) == "" || job.Version != 0
 	after := s.dueTimes.AfterPut
-	if s.isOfCode(def) && s.node.Level() >= raftfsm.Level8 {
+	if s.isOfCode(def) {
 		after = s.dueTimes.AfterReturn
 	}
 	due, err := after(job.ID, def, old, startOver, now)
@@ -296,21 +288,14 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 	return due, err
 }
 
-// letImminentRunStart delays the edit of a job with a fixed delay (After) by up to a second, if an
-// execution is about to start. Below feature level 3, the edit would delete that execution, and the
-// whole delay would begin again. A move to another zone waits likewise, at any level.
+// letImminentRunStart delays a job's move to another zone by up to a second, if an execution is about to start.
 func (s *Scheduler) letImminentRunStart(ctx context.Context, id string, def *store.Definition, old planner.StoredJob) error {
-	in, soon := old.StartsSoon(def, s.now())
-	switch prepared := old.PreparedFor(s.now()); {
-	case prepared > 0 && s.dueTimes.IsMove(id, def, old):
-		in = prepared + time.Millisecond // a timer and the clock can differ slightly
-	case soon && s.node.Level() < raftfsm.Level3:
-		in = min(in, time.Second)
-	default:
+	prepared := old.PreparedFor(s.now())
+	if prepared <= 0 || !s.dueTimes.IsMove(id, def, old) {
 		return nil
 	}
 	select {
-	case <-time.After(in):
+	case <-time.After(prepared + time.Millisecond): // a timer and the clock can differ slightly
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -376,17 +361,6 @@ func (s *Scheduler) DeleteWith(ctx context.Context, id string, o DeleteOptions) 
 	return s.delete(ctx, id, o)
 }
 
-// DeleteIf is Delete on the condition that the job still has the version that the caller last
-// saw. Otherwise it returns ErrConflict.
-//
-// Deprecated: Use [Scheduler.DeleteWith] with DeleteOptions.Version.
-func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) error {
-	if version == 0 || version == MustNotExist {
-		return invalid("version", "is required: the Job.Version that a read gave")
-	}
-	return s.delete(ctx, id, DeleteOptions{Version: version})
-}
-
 // delete removes a job and ends its executions. One command ends only a limited number, and its Count says
 // how many are left.
 func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
@@ -399,7 +373,7 @@ func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) erro
 			return err
 		}
 	}
-	return c.DeleteInSteps(ctx, id, commit.Need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	return c.DeleteInSteps(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, o, old), nil
 	})
 }
@@ -413,7 +387,7 @@ func (s *Scheduler) deleteCommand(id string, o DeleteOptions, old planner.Stored
 		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn,
 		HasExpect: o.Version != 0, ExpectVersion: o.Version,
 		Overdue:      s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
-		DropTriggers: o.DropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
+		DropTriggers: o.DropTriggers,
 	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}
 }

@@ -46,13 +46,12 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 
 // cancelFound cancels the executions that a query has selected, and returns how many.
 func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, found []selectedExecution) (int, error) {
-	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
-	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
-	n, err := s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
+	onlyPending := statuses != nil && !statuses.Running
+	n, err := s.changeExecutions(ctx, c, found, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
 		// Without this, an item on standby on a dead node would stay pending, and run later.
-		body.EvenIfUncertain = body.UnlessStarted && s.node.Level() >= raftfsm.Level7
+		body.EvenIfUncertain = body.UnlessStarted
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 	if err == nil {
@@ -99,12 +98,8 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	if q.NeverRan {
 		return s.makeUpAll(ctx, c, q, found)
 	}
-	unlessDismissed := !*c.Scope.Narrowing.Dismissed && s.node.Level() >= raftfsm.Level9 // EndGroup may overtake this call
-	needs := commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}
-	if c.Scope.FailedSteps {
-		needs = needsOfFailedSteps
-	}
-	n, err := s.changeExecutions(ctx, c, found, needs, func(x selectedExecution) *raftfsm.Command {
+	unlessDismissed := !*c.Scope.Narrowing.Dismissed // EndGroup may overtake this call
+	n, err := s.changeExecutions(ctx, c, found, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed, FailedSteps: c.Scope.FailedSteps}
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}
 	})
@@ -176,7 +171,7 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	}
 	slices.Reverse(found)
 	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_RETRIED)
-	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level6, Field: "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
+	return s.changeExecutions(ctx, c, found, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
 	})
 }
@@ -221,7 +216,7 @@ func keepDismissible(status *ledger.Statuses) {
 // dismissFound dismisses selected executions, and returns how many.
 func (s *Scheduler) dismissFound(ctx context.Context, c *commit.Call, found []selectedExecution) (int, error) {
 	defer s.unrepaired.forget()
-	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level7, Field: "DismissAll"}, func(x selectedExecution) *raftfsm.Command {
+	return s.changeExecutions(ctx, c, found, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Dismiss{Dismiss: &raftfsm.Dismiss{Job: x.job, Execution: x.exec, EndedAt: x.endedAt}}}
 	})
 }
@@ -340,11 +335,10 @@ func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledge
 
 // changeExecutions commits a command for each execution, in their order, and returns how many have changed one.
 // An execution that is gone, or in a state that does not allow the command, is left out.
-func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
+func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
 	for some := range slices.Chunk(all, commit.BatchSize) { // CommitEach keeps the order only within a batch
 		err := c.CommitEach(ctx, commit.Changes{
 			Count:   len(some),
-			Needs:   func(int) commit.Need { return needs },
 			Job:     func(int) string { return "" },
 			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
 			Done: func(i int, o commit.Outcome) error {

@@ -84,7 +84,7 @@ func (d *declaration) removeKept(ctx context.Context, jobs []string) error {
 func (s *Scheduler) removalCommand(id string, version uint64, old planner.StoredJob) *raftfsm.Command {
 	cmd := s.deleteCommand(id, DeleteOptions{Version: version}, old)
 	cmd.Actor = "chronos"
-	cmd.GetDelete().Retired = s.node.Level() >= raftfsm.Level5
+	cmd.GetDelete().Retired = true
 	return cmd
 }
 
@@ -372,7 +372,7 @@ func canRun(node *store.Session, def *store.Definition) bool {
 // deleted or changed the job first.
 func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob) (bool, error) {
 	c := s.commits.Call("chronos")
-	err := c.DeleteInSteps(ctx, id, commit.Need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	err := c.DeleteInSteps(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.removalCommand(id, job.Job.Version, old), nil
 	})
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {

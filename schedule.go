@@ -416,11 +416,6 @@ func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
 // from an empty ID.
 func (s Schedule) HashKey(id string) Schedule { return Schedule{s.builder.HashKey(id)} }
 
-// For returns the schedule as the job with this ID has it.
-//
-// Deprecated: Use [Schedule.HashKey], which does the same.
-func (s Schedule) For(id string) Schedule { return s.HashKey(id) }
-
 // with returns a copy in which change was applied to each schedule of the union.
 func (s Schedule) with(change func(*schedule.Spec)) Schedule { return Schedule{s.builder.With(change)} }
 

@@ -28,8 +28,8 @@ func TestScheduleText(t *testing.T) {
 		"0 9 25 * *; roll=preceding": chronos.Cron("0 9 25 * *").OnBusinessDays(chronos.RollPreceding),
 		"0 9 25 * *; roll=modified-following; holidays=12-25..12-26,2027-03-26": chronos.Cron("0 9 25 * *").OnBusinessDays(chronos.RollModifiedFollowing, "12-25..12-26", "2027-03-26"),
 		"H H(0-7) * * *":              chronos.Cron("H H(0-7) * * *"),
-		"H H(0-7) * * *; seed=backup": chronos.Cron("H H(0-7) * * *").For("backup").For("other"),
-		"0 7 * * *":                   chronos.Cron("0 7 * * *").For("backup"),
+		"H H(0-7) * * *; seed=backup": chronos.Cron("H H(0-7) * * *").HashKey("backup").HashKey("other"),
+		"0 7 * * *":                   chronos.Cron("0 7 * * *").HashKey("backup"),
 	} {
 		if err := s.Err(); err != nil || s.String() != want {
 			t.Errorf("got %q, %v, want %q", s, err, want)
@@ -66,7 +66,7 @@ func TestScheduleIsAValue(t *testing.T) {
 		t.Errorf("got %v, %v and %v", next, same, other)
 	}
 	var zero chronos.Schedule
-	zero = zero.In(time.UTC).Jitter(time.Second).ExceptDays("SAT").Except(s).OnBusinessDays("x").For("a")
+	zero = zero.In(time.UTC).Jitter(time.Second).ExceptDays("SAT").Except(s).OnBusinessDays("x").HashKey("a")
 	if _, ok := zero.Next(day); !zero.IsZero() || zero.Err() != nil || ok || zero.Describe() != "" {
 		t.Errorf("the zero Schedule became %q, %v", zero, zero.Err())
 	}
@@ -181,8 +181,8 @@ func TestStoredHash(t *testing.T) {
 		r.MustHandle(rig.Succeed)
 		for _, id := range []string{"a", "b", "c", "d", "e", "f"} {
 			never := chronos.Cron("0 0 30 H(2-3) *") // of February, for some
-			if _, err := r.Put(r.Ctx, chronos.Job{ID: id, Handler: "h", Schedule: never}); (err == nil) != (never.For(id).Err() == nil) {
-				t.Errorf("%s: Put says %v, For %v", id, err, never.For(id).Err())
+			if _, err := r.Put(r.Ctx, chronos.Job{ID: id, Handler: "h", Schedule: never}); (err == nil) != (never.HashKey(id).Err() == nil) {
+				t.Errorf("%s: Put says %v, For %v", id, err, never.HashKey(id).Err())
 			}
 			job := r.MustPut(chronos.Job{ID: id, Schedule: chronos.Cron("H H * * *")})
 			got := r.MustGet(id)

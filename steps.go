@@ -8,9 +8,7 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/agent/steps"
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -167,16 +165,12 @@ func (s *Scheduler) stepsNode() steps.Node {
 	callOf := func(ctx context.Context) *handlerCall { return ctx.Value(handlerCallKey{}).(*handlerCall) }
 	return steps.Node{
 		Now: s.now,
-		RaiseLevel: func(ctx context.Context) error {
-			return s.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"})
-		},
 		Save: func(ctx context.Context, number uint64, offset int, data []byte) error {
 			c := callOf(ctx)
 			body := c.newCheckpoint(number, store.FormatSteps, data)
 			body.Offset = uint32(offset)
 			return c.checkpoint(c.ctx, body)
 		},
-		CanAppend:   func() bool { return s.node.Level() >= raftfsm.Level9 },
 		SleepUntil:  func(ctx context.Context, until int64) error { return agent.SleepUntil(callOf(ctx).attempt, until) },
 		NoteKept:    func(ctx context.Context, names []string) { agent.NoteKeptSteps(callOf(ctx).attempt, names) },
 		NoteLate:    func(ctx context.Context, name string) { s.agent.WarnOfLateStep(ctx, callOf(ctx).attempt, name) },

@@ -114,17 +114,12 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	if s.node.Level() < raftfsm.Level6 { // from then on the state machine refuses, which saves a read
-		if err := s.refuseRetired(id); err != nil {
-			return Execution{}, err
-		}
-	}
 	completed, err := s.withSchedulePayloads(ctx, c, id, req)
 	if err != nil {
 		return Execution{}, err
 	}
 	req = completed[0]
-	o, err := c.Commit(ctx, commit.Change{Needs: req.needs(), Command: func(planner.StoredJob) (*raftfsm.Command, error) {
+	o, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
 		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx))
 	}})
 	if errors.Is(err, ErrConflict) {
@@ -155,11 +150,10 @@ func isDuplicate(o commit.Outcome) bool {
 	return !o.Res.Changed && store.KeyOccurrence(o.Res.Execution) != o.Cmd.GetTrigger().GetExecution()
 }
 
-// traceOf returns the trace context that a trigger stores, nil if its call has none. Older members do not know
-// the field, and a trace is no reason to raise the feature level.
+// traceOf returns the trace context that a trigger stores, nil if its call has none.
 func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
 	c := tracing.OfCall(ctx)
-	if c.Parent == "" || s.node.Level() < raftfsm.Level6 {
+	if c.Parent == "" {
 		return nil
 	}
 	return &store.Trace{Parent: c.Parent, State: c.State}
@@ -181,8 +175,7 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Unique: req.Unique, Trace: trace,
 		MaxAttempts: int32(req.MaxAttempts), Timeout: int64(req.Timeout),
-		// A key that lasts longer does no harm, so this is no reason to raise the feature level.
-		TemporaryKey: strings.HasPrefix(req.Key, TemporaryKeyPrefix) && s.node.Level() >= raftfsm.Level6,
+		TemporaryKey: strings.HasPrefix(req.Key, TemporaryKeyPrefix),
 	}
 	if age := c.Scope.RepeatAge; age > 0 && body.TemporaryKey {
 		body.RepeatsSince = max(1, now-int64(age)-int64(repeatMargin))
@@ -216,27 +209,6 @@ func (req TriggerRequest) check() error {
 		}
 	}
 	return checkText("TriggerRequest.Note", req.Note, maxNote)
-}
-
-// needs returns the feature level that a trigger needs.
-func (req TriggerRequest) needs() commit.Need {
-	switch {
-	case len(req.Payload) > maxPayload:
-		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.Payload"}
-	case req.MaxAttempts != 0:
-		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.MaxAttempts"}
-	case req.Timeout != 0:
-		return commit.Need{Level: raftfsm.Level9, Field: "TriggerRequest.Timeout"}
-	case req.Unique:
-		return commit.Need{Level: raftfsm.Level7, Field: "TriggerRequest.Unique"}
-	case req.Group != "":
-		return commit.Need{Level: raftfsm.Level5, Field: "TriggerRequest.Group"}
-	case req.Overlap == OverlapQueue:
-		return commit.Need{Level: raftfsm.Level4, Field: "TriggerRequest.Overlap"}
-	case !req.At.IsZero():
-		return commit.Need{Level: raftfsm.Level4, Field: "TriggerRequest.At"}
-	}
-	return commit.Need{}
 }
 
 // checkGroup refuses a group that is not valid, and options that would have no effect.
@@ -279,7 +251,7 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 		return Execution{}, err
 	}
 	body := &raftfsm.MoveTrigger{Job: job, Execution: exec, At: triggerTime(at)}
-	o, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "MoveTrigger"}, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
+	o, err := c.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
 	if err != nil {
 		return Execution{}, s.explainIfRunning(job, exec, o.Res, err)
 	}
@@ -289,7 +261,7 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 // CancelTrigger cancels an item that has not started. Unlike Cancel, it returns ErrConflict once it
 // has started, or may have on a node that has crashed.
 func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error {
-	return s.cancel(ctx, executionID, commit.Need{Level: raftfsm.Level4, Field: "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
+	return s.cancel(ctx, executionID, &raftfsm.Cancel{UnlessStarted: true})
 }
 
 // uniqueID returns the unique part of the ID of an item or a backfill. Under chronostest, it is a serial number.
@@ -358,8 +330,7 @@ const (
 // If the error matches ErrUncertain, up to 400 of those left may be stored, too: give each a Key, and
 // repeating them is safe.
 func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []TriggerRequest) ([]Execution, error) {
-	needs, requestErr := checkTriggers(requests)
-	c, err := s.beginCall(ctx, checkID("job", job), requestErr)
+	c, err := s.beginCall(ctx, checkID("job", job), checkTriggers(requests))
 	if err != nil {
 		return nil, err
 	}
@@ -389,7 +360,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		part = part[:partLength(part, sharedBytes)]
-		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
+		stored, err := s.triggerPart(patient, c.Part(), job, part, now, trace)
 		out = s.appendTriggered(out, job, stored, cmp.Or(c.Scope.Bounds, &bridge.Bounds{}))
 		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
@@ -398,17 +369,13 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 	return out, nil
 }
 
-// checkTriggers checks a list of triggers, and returns the highest feature level that one of them needs.
-func checkTriggers(requests []TriggerRequest) (highest commit.Need, err error) {
+func checkTriggers(requests []TriggerRequest) error {
 	for i := range requests {
 		if err := requests[i].check(); err != nil {
-			return commit.Need{}, fmt.Errorf("trigger %d: %w", i, err)
-		}
-		if n := requests[i].needs(); n.Level > highest.Level {
-			highest = n
+			return fmt.Errorf("trigger %d: %w", i, err)
 		}
 	}
-	return highest, nil
+	return nil
 }
 
 // partLength returns how many triggers from the beginning of a list fit into a part, at least one. Each
@@ -425,13 +392,12 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 }
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
-func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, needs commit.Need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
+func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
 	outcomes := make([]commit.Outcome, len(part))
 	answered := make([]bool, len(part))
 	stored := 0
 	err := c.CommitEach(ctx, commit.Changes{
 		Count: len(part),
-		Needs: func(int) commit.Need { return needs },
 		Job:   func(int) string { return "" },
 		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
 			return s.triggerCommand(c, job, part[i], now(), trace)
@@ -513,9 +479,6 @@ type startRuns struct {
 
 // runAll triggers all stored jobs with RunAtStart. Its failure keeps no other job from running.
 func (r *startRuns) runAll(ctx context.Context) {
-	if r.s.node.Level() < raftfsm.Level5 {
-		return
-	}
 	var err error
 	var ids []string
 	for from := ""; ; from = ids[len(ids)-1] + "\x00" {

@@ -25,7 +25,7 @@ const (
 // Await says that a caller waits for the end of an execution of a job, until it calls done. Defer then delays none
 // of the job's results, and the leader commits the results that it has deferred already.
 func (n *Node) Await(job string) (done func()) {
-	if !n.defersResults() {
+	if !n.clockAdvances {
 		return func() {}
 	}
 	ctx, done := context.WithCancel(context.Background())

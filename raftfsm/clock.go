@@ -50,12 +50,8 @@ func (c *Clock) own() time.Time {
 	return time.Now()
 }
 
-// compareClocks notes the time that the leader has read between sent and now. An older release sends 0.
+// compareClocks notes the time that the leader has read between sent and now.
 func (n *Node) compareClocks(leadersTime int64, sent time.Time) {
-	if leadersTime == 0 {
-		n.useOwnClock()
-		return
-	}
 	c := n.cfg.Clock
 	now := time.Now()
 	uncertainty := now.Sub(sent) / 2

@@ -69,36 +69,32 @@ func (n *Node) surveyClocks() (offsets []time.Duration, conclusive bool) {
 		}
 	}
 	offsets = []time.Duration{0}
-	heard := 1
 	for range voters - 1 {
 		a := <-answers
 		if a.heard {
-			heard++
-		}
-		if a.hasOffset {
 			offsets = append(offsets, a.offset)
 			if countAgreeing(offsets, a.offset) > voters/2 {
 				break
 			}
 		}
 	}
-	return offsets, heard > voters/2
+	return offsets, len(offsets) > voters/2
 }
 
-// clockAnswer is what a voter has said about its clock. An older release answers without a time.
+// clockAnswer is what a voter has said about its clock.
 type clockAnswer struct {
-	heard, hasOffset bool
-	offset           time.Duration
+	heard  bool
+	offset time.Duration
 }
 
 func (n *Node) askForClock(ctx context.Context, node string) clockAnswer {
 	sent := time.Now()
 	reply, _, err := n.controlClient.Ask(ctx, node, askClock, nil)
 	if err != nil || reply.Code != replyDone || len(reply.Body) != 8 {
-		return clockAnswer{heard: err == nil}
+		return clockAnswer{}
 	}
 	shows := time.Unix(0, int64(binary.BigEndian.Uint64(reply.Body))).Add(time.Since(sent) / 2)
-	return clockAnswer{heard: true, hasOffset: true, offset: shows.Sub(n.cfg.Clock.own())}
+	return clockAnswer{heard: true, offset: shows.Sub(n.cfg.Clock.own())}
 }
 
 // mostAgreedOffset returns the offset with which most others agree, and of several the nearest to soFar.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -199,10 +200,12 @@ func (n *Node) awaitCluster() error {
 		defer close(epochsCompared)
 		n.compareEpochs() // finds out whether the others have recovered from a lost majority without this node
 	})
-	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
+	began := time.Now().Add(-n.waitedAtStart)
+	stall := stallTimer{applied: n.st.Index(), since: began}
 	lastRemovalCheck := time.Now()
 	var slow slowStart
 	var orphan orphanWatch
+	var oldMember sync.Once
 	for {
 		ctx, cancel := context.WithTimeout(n.starting, n.askTimeout())
 		joinErr := n.nextJoinStep(ctx)
@@ -235,6 +238,16 @@ func (n *Node) awaitCluster() error {
 				_ = n.askToJoin(joinWithoutVote) // repeated until it succeeds
 			}
 			lastRemovalCheck = time.Now()
+		}
+		if errors.Is(joinErr, ErrOldMember) { // it may be about to restart
+			if time.Since(began) > n.cfg.StartTimeout {
+				return joinErr
+			}
+			oldMember.Do(func() {
+				n.log.Warn("chronos: this node cannot take part in the cluster yet; waiting", "reason", joinErr)
+			})
+			_ = n.sleep(n.starting, n.cfg.Cluster.heartbeat())
+			continue
 		}
 		stall.exclude(n.raftStreams.TimeReceiving())
 		stalled := stall.observe(n.st.Index())

@@ -15,7 +15,7 @@ func (n *Node) Identity() string { return cmp.Or(n.clusterIdentity(), n.st.LogID
 func (n *Node) AwaitIdentity(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for n.cfg.Cluster != nil && n.Level() >= Level5 && n.clusterIdentity() == "" {
+	for n.cfg.Cluster != nil && n.clusterIdentity() == "" {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():

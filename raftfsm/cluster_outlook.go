@@ -41,7 +41,7 @@ type outlook struct {
 type peerOutlook struct {
 	node, addr string
 	err        error // why it was not reached
-	answered   bool  // false for an older release, too
+	answered   bool
 	outlook
 }
 
@@ -114,7 +114,7 @@ func (n *Node) askOutlook(ctx context.Context, node string, q outlookQuestion) p
 	p := peerOutlook{node: node, addr: cmp.Or(n.Addr(node), "an unknown address")}
 	conn, err := n.mesh.Dial(ctx, mesh.Outlook, node)
 	if err != nil {
-		if !errors.Is(err, mesh.ErrUnknownKind) && !errors.Is(err, mesh.ErrEpoch) { // a node that refuses was reached
+		if !errors.Is(err, mesh.ErrEpoch) { // a node that refuses was reached
 			p.err = err
 		}
 		return p

@@ -271,7 +271,7 @@ func TestClusterForgotten(t *testing.T) {
 		c.start("a", "b", "c")
 		defer c.close()
 		fill(t, c.nodes["a"], 0, 5)
-		if v := c.nodes["a"].Voters(); len(v) != 3 || !v["c"] {
+		if v := c.nodes["a"].HasVoteByMember(); len(v) != 3 || !v["c"] {
 			t.Errorf("members %v", v)
 		}
 		open := &Command{Body: &Command_Open{Open: &Open{Node: "c", Incarnation: 1}}}
@@ -291,7 +291,7 @@ func TestClusterForgotten(t *testing.T) {
 		}
 		time.Sleep(leaseDefault)
 		c.start("c")
-		if v := c.nodes["a"].Voters(); len(v) != 3 || !v["c"] {
+		if v := c.nodes["a"].HasVoteByMember(); len(v) != 3 || !v["c"] {
 			t.Errorf("members after the loss of a disk: %v", v)
 		}
 		c.same()
@@ -323,7 +323,7 @@ func TestClusterJoinAndRemove(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if v := c.nodes[c.leader()].Voters(); len(v) != 5 || !v["d"] || v["w"] {
+		if v := c.nodes[c.leader()].HasVoteByMember(); len(v) != 5 || !v["d"] || v["w"] {
 			t.Errorf("members %v", v)
 		}
 		fill(t, c.nodes["w"], 50, 60)
@@ -342,7 +342,7 @@ func TestClusterJoinAndRemove(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			c.stop(name)
-			if v := c.nodes[c.leader()].Voters(); len(v) > 4 {
+			if v := c.nodes[c.leader()].HasVoteByMember(); len(v) > 4 {
 				t.Errorf("members after the removal of %s: %v", name, v)
 			}
 		}

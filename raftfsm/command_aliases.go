@@ -230,11 +230,6 @@ var (
 	File_raftfsm_command_proto = command.File_raftfsm_command_proto
 )
 
-// File_raftfsm_propose_proto describes the file that declares Command and Batch.
-//
-// Deprecated: Use [File_raftfsm_command_proto], which is the same.
-var File_raftfsm_propose_proto = command.File_raftfsm_command_proto
-
 // TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old
 // versions.
 func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVersions(st) }
@@ -244,11 +239,6 @@ func DecodeResult(raw []byte) (*Result, error) { return command.DecodeResult(raw
 
 // HasDefaultAge reports whether a job exists, and has no age limit of its own.
 func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }
-
-// KeysOutlastCount reports whether retention removes triggers with an idempotency key by their age alone.
-func KeysOutlastCount(level uint32, hasAgeLimit bool) bool {
-	return command.KeysOutlastCount(level, hasAgeLimit)
-}
 
 // MaxRunsPerMakeUp bounds the due times of a MakeUp.
 const MaxRunsPerMakeUp = command.MaxRunsPerMakeUp

@@ -103,15 +103,15 @@ type Config struct {
 	// leadership. At its start, it does so at once. Default 500 ms.
 	SingleTimeout time.Duration
 
-	// MaxLevel makes the node behave like an older program, which knows feature levels only up to
-	// this one. For tests.
+	// MaxLevel replaces Level as the highest feature level that the node knows. With a higher one, it plays the next
+	// release. With a lower one, its state machine stores data of that format. For tests.
 	MaxLevel uint32
 	// RollbackPeriod is how long all members must have known a feature level before the cluster
 	// uses it, unless a call needs it. Until then you can go back to the previous release. Default
 	// 7 days.
 	RollbackPeriod time.Duration
 	// MayRestore keeps a new directory from the newest feature level until Node.SettleFirstLevel, because the
-	// backup of an older release may fill it.
+	// backup of the previous release may fill it.
 	MayRestore bool
 	// Guard sets how much free space the disk must have. Tests simulate a full disk with it.
 	Guard store.GuardOptions

@@ -27,10 +27,9 @@ const (
 // wait for that, and they are lost if the leader fails: the caller must see them applied, or propose them again.
 //
 // It returns false if the caller should propose them at once: if something waits for one of them, or if the log is so
-// quiet that no entry is likely to follow. In a cluster it needs feature level 6, because older members do not tell the
-// leader of their calls of Await.
+// quiet that no entry is likely to follow.
 func (n *Node) Defer(ctx context.Context, results []*Command) bool {
-	if !n.defersResults() || n.freesSpace() || !n.pace.isSteady() || !n.nothingWaitsFor(results) {
+	if !n.clockAdvances || n.freesSpace() || !n.pace.isSteady() || !n.nothingWaitsFor(results) {
 		return false
 	}
 	requests, err := splitIntoRequests(results)
@@ -43,10 +42,6 @@ func (n *Node) Defer(ctx context.Context, results []*Command) bool {
 		return n.deferAsLeader(r)
 	}
 	return n.checkSpace() == nil && n.tellLeader(ctx, n.commandClient, askDefer, r.body)
-}
-
-func (n *Node) defersResults() bool {
-	return n.clockAdvances && (n.cfg.Cluster == nil || n.Level() >= Level6)
 }
 
 // tellLeader sends a question to the leader, and reports whether the leader has accepted it.

@@ -12,14 +12,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Level returns the feature level that the cluster uses, as far as this node has applied the log. A
-// feature level is a set of commands and records that a program knows.
-func (n *Node) Level() uint32 { return max(n.st.Level(), LevelFirst) }
+// Level returns the feature level that the cluster uses, as far as this node has applied the log. A feature level
+// is a version of the data format. On an open node, it is at least Level9.
+func (n *Node) Level() uint32 { return n.st.Level() }
 
 // checkLevel returns an error if a state uses a higher feature level than this node knows. The node
 // would not apply the log as the others do.
 func (c *Config) checkLevel(a *store.Applied) error {
-	return command.CheckLevel(command.LevelOf(a), c.supportedLevel())
+	return command.CheckLevel(a.GetLevel(), c.supportedLevel())
 }
 
 // supportedLevel returns the highest feature level that this node announces: MaxLevel, or that of
@@ -54,25 +54,13 @@ func (n *Node) Below(level uint32) (map[string]uint32, error) {
 			if err != nil {
 				return err
 			}
-			if sess == nil {
-				below[node] = 0
-			} else if knows := max(sess.Features, LevelFirst); knows < level {
+			if knows := sess.GetFeatures(); knows < level {
 				below[node] = knows
 			}
 		}
 		return nil
 	})
 	return below, err
-}
-
-// CommonLevel returns the highest feature level that all members know, as they last announced. If a
-// member has announced none yet, that is LevelFirst.
-func (n *Node) CommonLevel() (uint32, error) {
-	known, unannounced, err := n.levelSupportedByAll()
-	if unannounced {
-		known = LevelFirst
-	}
-	return known, err
 }
 
 // levelSupportedByAll returns the highest feature level that all members support, which is the lowest of
@@ -93,7 +81,7 @@ func (n *Node) levelSupportedByAll() (lowest uint32, someUnannounced bool, err e
 
 // RaiseDue raises the cluster's feature level if it is time to: once all members have supported a higher
 // one for Config.RollbackPeriod. The wait leaves time to go back to the previous release after an upgrade.
-// A new directory does not wait, nor does one that the previous release cannot run.
+// A new directory does not wait.
 // Call RaiseDue on the leader, or on a node that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
 	inUse := n.Level()
@@ -105,55 +93,16 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 		return err
 	}
 	wait := n.upgradeTimer.observe(supported, inUse)
-	if someUnannounced {
+	if someUnannounced || supported <= inUse {
 		return nil
 	}
-	if supported <= inUse { // a member runs an older release, so the next level has a rollback period
-		n.upgradeTimer.endFirstRaise()
-		return nil
-	}
-	if first := n.upgradeTimer.firstLevel(supported, inUse); first != 0 {
-		return n.raiseAndLog(ctx, first, slog.LevelDebug, "the directory is new")
-	}
-	if inUse < Level5 && supported >= Level5 && n.fsm.machine.NeedsLevel5() {
-		return n.raiseAndLog(ctx, Level5, slog.LevelInfo, "an edit has left a job with more buffered executions than older releases can handle")
+	if n.upgradeTimer.awaitsFirstRaise() {
+		return n.raiseAndLog(ctx, supported, slog.LevelDebug, "the directory is new")
 	}
 	if wait.SupportedFor >= n.cfg.RollbackPeriod {
 		return n.raiseAndLog(ctx, supported, slog.LevelInfo, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}
 	return nil
-}
-
-// raiseIfNeededAtOnce has a node that is alone raise the feature level, if its state cannot wait for that.
-// Such a node calls RaiseDue only rarely. It does not block, because the state machine calls it.
-func (n *Node) raiseIfNeededAtOnce() {
-	if n.cfg.Cluster != nil || !n.fsm.machine.NeedsLevel5() || n.Level() >= Level5 {
-		return
-	}
-	select {
-	case n.raiseNeeded <- struct{}{}:
-	default:
-	}
-}
-
-// raiseOnce raises the feature level if that is due. It only logs a failure, because RaiseDue is called again later.
-func (n *Node) raiseOnce(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.EntryTimeout)
-	defer cancel()
-	if err := n.RaiseDue(ctx); err != nil {
-		n.log.Debug("chronos: cannot raise the feature level yet; retrying", "error", err)
-	}
-}
-
-// Raise makes the cluster use the highest feature level that all members know. Unlike RaiseDue, it
-// does not wait for Config.RollbackPeriod, so you cannot go back to a release that lacks that level.
-// The int64 is ignored; it remains so that existing callers compile.
-func (n *Node) Raise(ctx context.Context, _ int64) error {
-	known, err := n.CommonLevel()
-	if err != nil || known <= n.Level() {
-		return err
-	}
-	return n.RaiseTo(ctx, known, "it was asked for")
 }
 
 // RaiseTo raises the feature level to one that all members know. This cannot be undone, so the
@@ -190,6 +139,7 @@ type upgradeTimer struct {
 	dir    string // "" in memory
 	log    *slog.Logger
 	period time.Duration
+	knows  uint32 // the highest level of this program
 
 	mu                sync.Mutex
 	level             uint32
@@ -205,7 +155,7 @@ type upgradeTimer struct {
 // level. The cluster waits before it uses one, so that you can go back to the previous release. The
 // timer continues from the age in level.json.
 func newUpgradeTimer(cfg *Config, state *store.Applied) *upgradeTimer {
-	t := &upgradeTimer{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
+	t := &upgradeTimer{log: cfg.Logger, period: cfg.RollbackPeriod, knows: cfg.supportedLevel(), unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
 		t.level = cfg.supportedLevel()
 		t.supportedSince = time.Now()
@@ -218,8 +168,12 @@ func newUpgradeTimer(cfg *Config, state *store.Applied) *upgradeTimer {
 		t.supportedSince = now.Add(-t.inFile.SupportedForAt(now))
 		t.neverOnOldRelease = t.inFile.NeverOnOldRelease
 	}
-	if cfg.MayRestore && t.neverOnOldRelease && store.NeverUsed(state) {
+	switch {
+	case !t.neverOnOldRelease || !store.NeverUsed(state):
+	case cfg.MayRestore:
 		t.content = contentUndecided
+	default:
+		t.content = contentEmpty
 	}
 	return t
 }
@@ -237,7 +191,7 @@ func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
 			t.logAvailableLocked()
 		}
 	}
-	t.noteIfMemberRunsOldReleaseLocked(supportedByAll)
+	t.endFirstRaiseIfOlderLocked(supportedByAll)
 	current := t.currentValuesLocked()
 	t.requestSaveLocked(current)
 	return current
@@ -251,23 +205,14 @@ func (t *upgradeTimer) logAvailableLocked() {
 
 // copyFromLeader sets this timer to the leader's: how long all members have supported a feature level.
 // The cluster uses the level when that time reaches Config.RollbackPeriod. With the copy, the wait
-// continues if this node is elected. A leader of an older release sends 0 for both values.
+// continues if this node is elected. A leader that has measured nothing sends 0 for both values.
 func (t *upgradeTimer) copyFromLeader(level uint32, supportedFor time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.level = level
 	t.supportedSince = time.Now().Add(-supportedFor)
-	t.noteIfMemberRunsOldReleaseLocked(level)
+	t.endFirstRaiseIfOlderLocked(level)
 	t.requestSaveLocked(t.currentValuesLocked())
-}
-
-// noteIfMemberRunsOldReleaseLocked notes whether a member runs an old release: one that supports only the first
-// feature level. A new cluster raises its level at once, unless it has had such a member. Then it waits
-// for Config.RollbackPeriod, so that you can go back to that release.
-func (t *upgradeTimer) noteIfMemberRunsOldReleaseLocked(supportedByAll uint32) {
-	if supportedByAll < Level2 {
-		t.neverOnOldRelease = false
-	}
 }
 
 // isNewDirectory reports whether no older release can have seen the directory.

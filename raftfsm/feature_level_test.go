@@ -13,16 +13,16 @@ import (
 func TestUpgradeTimerWritesLater(t *testing.T) {
 	dir := t.TempDir()
 	c := newUpgradeTimer(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)}, nil)
-	c.copyFromLeader(Level3, time.Hour)
+	c.copyFromLeader(Level, time.Hour)
 	if a := storage.ReadLevelAge(dir); a.Level != 0 {
 		t.Errorf("written at once: %+v", a)
 	}
 	<-c.unsaved
 	c.save()
-	if a := storage.ReadLevelAge(dir); a.Level != Level3 || a.SupportedFor < time.Hour {
+	if a := storage.ReadLevelAge(dir); a.Level != Level || a.SupportedFor < time.Hour {
 		t.Errorf("after save: %+v", a)
 	}
-	c.copyFromLeader(Level3, time.Hour)
+	c.copyFromLeader(Level, time.Hour)
 	if len(c.unsaved) > 0 {
 		t.Error("signals although the file says the same")
 	}

@@ -10,53 +10,45 @@ import (
 
 // A new directory has no release to go back to, so it uses the newest feature level at once. But a service without
 // volumes gets a new directory at each deployment, and goes back through its backups. So a directory that a backup
-// may fill (Config.MayRestore) rises only to Level5, which a restore needs. If it then restores a backup, it is
+// may fill (Config.MayRestore) stays at Level9. If it then restores a backup, it is
 // treated as an upgraded directory, and continues the rollback period that the backup's head records.
 
 // firstContent says what a new directory begins with, as far as this process knows.
 type firstContent uint8
 
 const (
-	contentDecided   firstContent = iota // no restore is to come, and the level follows the usual rules
+	contentDecided   firstContent = iota // no restore is to come, and a higher level has a rollback period
 	contentUndecided                     // a backup may yet fill it
-	contentEmpty                         // no backup has filled it, and it has yet to rise to the newest level
+	contentEmpty                         // no backup fills it, so it may use the newest level at once
 )
 
-// firstLevel returns the feature level that the directory may use without a rollback period, 0 if there is none.
-func (t *upgradeTimer) firstLevel(supported, inUse uint32) uint32 {
+// awaitsFirstRaise reports whether the directory may use a higher feature level without a rollback period.
+func (t *upgradeTimer) awaitsFirstRaise() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case !t.neverOnOldRelease:
-		return 0
-	case inUse >= Level2 && t.content != contentEmpty: // it has got its first level already
-		return 0
-	case t.content == contentUndecided:
-		return min(supported, Level5)
-	}
-	return supported
+	return t.content == contentEmpty
 }
 
-// endFirstRaise notes that the directory uses the highest level that all members support. Each later level has a
-// rollback period.
-func (t *upgradeTimer) endFirstRaise() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.content == contentEmpty {
+// endFirstRaiseIfOlderLocked gives the next level a rollback period if a member runs the previous release.
+// supportedByAll is 0 if it is unknown.
+func (t *upgradeTimer) endFirstRaiseIfOlderLocked(supportedByAll uint32) {
+	if t.content == contentEmpty && supportedByAll != 0 && supportedByAll < t.knows {
 		t.content = contentDecided
 	}
 }
 
-// AwaitFirstLevel waits until a new cluster has left the first feature level, or ctx ends. The cluster leaves it as
-// soon as all members have announced their levels. In any other cluster, AwaitFirstLevel returns at once.
+// noteJoining notes that the node gets its state from a cluster, whose rollback period goes on.
+func (t *upgradeTimer) noteJoining() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.content = contentDecided
+}
+
+// AwaitFirstLevel waits until a new cluster uses the highest feature level that all members know, or ctx ends. It
+// does so as soon as they have announced their levels. In any other cluster, AwaitFirstLevel returns at once.
 func (n *Node) AwaitFirstLevel(ctx context.Context) {
-	for n.Level() < min(Level2, n.cfg.supportedLevel()) && n.upgradeTimer.isNewDirectory() {
-		if err := n.RaiseDue(ctx); err != nil || n.Level() >= Level2 {
-			return
-		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+	for n.upgradeTimer.awaitsFirstRaise() && n.RaiseDue(ctx) == nil && n.Level() < n.Knows() {
+		if n.sleep(ctx, 10*time.Millisecond) != nil {
 			return
 		}
 	}
@@ -73,9 +65,13 @@ func (n *Node) SettleFirstLevel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wasUndecided := n.upgradeTimer.noteFirstContent(restores, n.Level(), store.NeverUsed(n.st.Applied()))
-	if wasUndecided {
-		n.raiseOnce(ctx)
+	if wasUndecided := n.upgradeTimer.noteFirstContent(restores, n.Level(), store.NeverUsed(n.st.Applied())); !wasUndecided {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.EntryTimeout)
+	defer cancel()
+	if err := n.RaiseDue(ctx); err != nil { // it is called again later
+		n.log.Debug("chronos: cannot raise the feature level yet; retrying", "error", err)
 	}
 	return nil
 }
@@ -113,8 +109,8 @@ func (n *Node) KnownLevel(at time.Time) *store.KnownLevel {
 }
 
 // KnownLevelNow returns the known level in the head of a backup, with the time since the backup added to its age.
-// That time counts for the rollback period, like the time in which a directory is closed. The head of an older
-// release has no known level, so after a rollback the period begins again.
+// That time counts for the rollback period, like the time in which a directory is closed. The head of the previous
+// release names a lower level, so after a rollback the period begins again.
 func KnownLevelNow(head *store.Backup) *store.KnownLevel {
 	then := storage.LevelAge{SupportedFor: time.Duration(head.KnownLevel.GetAge()), At: time.Unix(0, head.At)}
 	return &store.KnownLevel{Level: head.KnownLevel.GetLevel(), Age: int64(then.SupportedForAt(time.Now()))}

@@ -12,7 +12,7 @@ import (
 
 // ConfirmCurrent waits until this node has applied every change that any node acknowledged before the call,
 // and writes nothing to the log. It tries only once, and reports whether it has succeeded. It fails without
-// a leader, if that runs an older release, or while failed writes may still be applied. A Barrier works then.
+// a leader, or while failed writes may still be applied. A Barrier works then.
 func (n *Node) ConfirmCurrent(ctx context.Context) bool {
 	if n.Err() != nil || n.HasAbandonedWrites() {
 		return false

@@ -251,8 +251,8 @@ func (l *leadership) prepareToLead(clusterMayHaveRestarted bool) error {
 // until it renews its lease. The first leader after a start calls it, because it does not know which of
 // these nodes are still alive.
 func (n *Node) markNodesUnschedulable() error {
-	if n.Level() < Level2 { // older members do not know the command
-		return nil
+	if err := n.raiseOldData(n.lifetime); err != nil {
+		return err
 	}
 	batch := &Batch{}
 	applied := n.st.Applied()

@@ -12,7 +12,6 @@ import (
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
-	"github.com/chronos-go/chronos/store"
 )
 
 // TransferLeadershipTo makes another voter the leader. It fails if that voter has begun to stop, or its disk is full.
@@ -36,25 +35,17 @@ func (n *Node) transferTo(node string) error {
 }
 
 // successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay. It
-// prefers a voter whose disk is not full, and then one that is up to date.
-// Next it prefers a voter that knows feature level 6, because an older release
-// takes no votes from stopping nodes. Then it takes the newest member, because a rollout stops it last.
+// prefers a voter whose disk is not full, and then one that is up to date. Then it takes the newest member,
+// because a rollout stops it last.
 func (n *Node) successorAmong(members []votes.Member) string {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m votes.Member) bool { return m.Self || !m.Stays() || !m.Confirmed })
 	if len(candidates) == 0 {
 		return ""
 	}
-	older := map[string]bool{}
-	_ = n.st.View(func(r *store.Reader) error { // without the sessions, all releases count the same
-		return r.Sessions(func(node string, s *store.Session) (bool, error) {
-			older[node] = s.Features < Level6
-			return true, nil
-		})
-	})
 	slices.Reverse(candidates)
 	return slices.MinFunc(candidates, func(a, b votes.Member) int {
 		byDisk := falseFirst(n.diskOf(a.Node).GetFull(), n.diskOf(b.Node).GetFull())
-		return cmp.Or(byDisk, falseFirst(!a.Fit, !b.Fit), falseFirst(older[a.Node], older[b.Node]))
+		return cmp.Or(byDisk, falseFirst(!a.Fit, !b.Fit))
 	}).Node
 }
 

@@ -13,16 +13,8 @@ import (
 
 // The feature levels.
 const (
-	LevelFirst = command.LevelFirst
-	Level2     = command.Level2
-	Level3     = command.Level3
-	Level4     = command.Level4
-	Level5     = command.Level5
-	Level6     = command.Level6
-	Level7     = command.Level7
-	Level8     = command.Level8
-	Level9     = command.Level9
-	Level      = command.Level // the highest that this program knows
+	Level9 = command.Level9 // that of the last release, and the lowest at which a node runs
+	Level  = command.Level  // the highest that this program knows
 )
 
 // ErrLevel means that only a newer program knows a state or a command.
@@ -76,11 +68,6 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
-// MayOverfillBuffer reports whether an edit can make the leader raise the feature level to 5 at once.
-func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool {
-	return machine.MayOverfillBuffer(before, after, st)
-}
-
 // NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
 const NoPreviousSuccess = machine.NoPreviousSuccess
 
@@ -92,17 +79,6 @@ func WithAnotherAttempt(x *store.Execution) *store.Execution { return machine.Wi
 // is the key of the newest success, or "" if none applies.
 func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) string {
 	return machine.StandInSuccess(st, origin, boundNode)
-}
-
-// Unpause returns the Resume command for a job that is both retired and paused, and nil for any other job.
-//
-// Deprecated: Chronos never ends a person's pause.
-func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
-	if rec == nil || rec.Deleted || !Retired(rec.Definition) || !st.GetPaused() {
-		return nil
-	}
-	body := &Resume{Job: job, BaseVersion: rec.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
-	return &Command{Now: now, Actor: "chronos", Body: &Command_Resume{Resume: body}}
 }
 
 // SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0

@@ -172,7 +172,7 @@ func TestClusterJoinerVotesLast(t *testing.T) {
 		}()
 		time.Sleep(20 * time.Second)
 		for _, name := range []string{"a", "b", "c"} {
-			if votes, member := c.nodes[name].Voters()["d"]; votes || !member {
+			if votes, member := c.nodes[name].HasVoteByMember()["d"]; votes || !member {
 				t.Errorf("%s: d votes: %v, is a member: %v", name, votes, member)
 			}
 		}
@@ -203,7 +203,7 @@ func TestClusterWorkerNeverVotes(t *testing.T) {
 			}
 			time.Sleep(testlong.Size(6*time.Second, 30*time.Second))
 			for name, n := range c.nodes {
-				if votes, member := n.Voters()["w"]; votes || !member {
+				if votes, member := n.HasVoteByMember()["w"]; votes || !member {
 					t.Errorf("%s: w votes: %v, is a member: %v", name, votes, member)
 				}
 			}

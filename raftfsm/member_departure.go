@@ -194,11 +194,6 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 			switch n.askLeaderToDepart(ctx) {
 			case replyDone:
 				return true
-			case replyRefused: // the leader runs an older release
-				if !c.Ephemeral {
-					return true
-				}
-				return n.Remove(ctx, n.id) == nil
 			case replyTryAgain:
 				lastAnswer = time.Now()
 			}
@@ -236,7 +231,7 @@ func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 		reply, _, _ := n.controlClient.Ask(asking, string(leader), askDepart, nil)
 		code = reply.Code
 	}
-	if code == replyDone || code == replyRefused || time.Since(n.raft.LastContact()) < 2*n.cfg.CommitTimeout {
+	if code == replyDone || time.Since(n.raft.LastContact()) < 2*n.cfg.CommitTimeout {
 		return code
 	}
 	delete(members, n.id)

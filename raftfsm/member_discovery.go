@@ -105,11 +105,10 @@ func (n *Node) findCluster(begun time.Time) (founders *raft.Configuration, err e
 		if plan == nil {
 			return err
 		}
-		n.foundedAtLevel = plan.Level
-		founders = &raft.Configuration{}
-		if n.cfg.MayRestore { // the backup may be of a release that somebody wants to go back to: see SettleFirstLevel
-			n.foundedAtLevel = min(plan.Level, Level5)
+		if !n.cfg.MayRestore { // the backup may be of a release that somebody wants to go back to: see SettleFirstLevel
+			n.foundedAtLevel = plan.Level
 		}
+		founders = &raft.Configuration{}
 		for _, f := range plan.Founders {
 			seat := storage.Seat{Node: f.Node, Traits: f.Traits, Identity: identity}
 			founders.Servers = append(founders.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(f.Node), Address: seat.Address()})
@@ -194,10 +193,9 @@ func (n *Node) hasLeader() bool {
 }
 
 // spreadIdentity writes the cluster's identity into each seat that lacks it, on the leader. A cluster that
-// has begun from a list of peers or from a single process gets its identity here. An older release could
-// drop it from a seat, so that waits until no member can have one.
+// has begun from a list of peers or from a single process gets its identity here.
 func (n *Node) spreadIdentity() error {
-	if storage.IdentityOf(n.configuration()) != "" || (n.Level() < Level5 && !n.dir.Grown) {
+	if storage.IdentityOf(n.configuration()) != "" {
 		return nil
 	}
 	return n.changeSeats(func() error {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -158,11 +157,11 @@ func (n *Node) nextJoinStep(ctx context.Context) error {
 	default:
 		return ErrRemoved
 	}
+	if n.hasOldData() {
+		return cmp.Or(n.raiseOldData(n.starting), errJoining)
+	}
 	if err := n.catchUp(ctx); err != nil {
 		return err
-	}
-	if n.Level() < n.foundedAtLevel {
-		return cmp.Or(n.raiseAndLog(ctx, n.foundedAtLevel, slog.LevelDebug, "the directory is new"), errJoining)
 	}
 	if suffrage != raft.Voter && !c.Worker && !c.traits().Has(storage.Managed) {
 		return cmp.Or(n.askToJoin(joinWithVote), errJoining)
@@ -201,9 +200,6 @@ func (n *Node) isMember(node string) bool {
 	_, member := n.membership(node)
 	return member
 }
-
-// Voters is another name for HasVoteByMember.
-func (n *Node) Voters() map[string]bool { return n.HasVoteByMember() }
 
 // HasVoteByMember returns for each member in Raft's configuration whether it votes.
 func (n *Node) HasVoteByMember() map[string]bool {

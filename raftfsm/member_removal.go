@@ -93,8 +93,7 @@ func (n *Node) watchRemoval() {
 }
 
 // tryToRejoin asks the cluster to take this node back if it is ephemeral, because the leader may have removed it for
-// its silence. It reports whether the node is back, or may still come back. It does not fall back to askJoin, because
-// older releases do not remember whether a person has removed a node.
+// its silence. It reports whether the node is back, or may still come back.
 func (n *Node) tryToRejoin() (mayComeBack bool) {
 	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return false
@@ -106,11 +105,11 @@ func (n *Node) tryToRejoin() (mayComeBack bool) {
 	if time.Since(n.seats.rejoinedAt) < n.cfg.Cluster.lease() {
 		return true
 	}
-	err := n.askAllForSeat(n.seatRequest(joinWithoutVote), n.askForSeat)
+	err := n.askAllForSeat(n.seatRequest(joinWithoutVote))
 	if err == nil {
 		n.seats.rejoinedAt = time.Now()
 	}
-	return !errors.Is(err, ErrRemoved) && !errors.Is(err, errOlderRelease)
+	return !errors.Is(err, ErrRemoved)
 }
 
 // checkReturn decides on the leader whether a node may join. A node that a person has removed may join only without

@@ -33,19 +33,14 @@ type seatRequest struct {
 	Since uint64 `json:"since"`
 }
 
-// errOlderRelease means that a node does not know a question.
-var errOlderRelease = errors.New("the node runs an older release")
-
-// errNotGranted means that a node knows the question for a seat, but cannot grant it now.
+// errNotGranted means that a node cannot grant a seat now.
 var errNotGranted = fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 
 // seatRequest returns this node's request for a role.
 func (n *Node) seatRequest(role byte) seatRequest {
 	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), Zone: n.cfg.Cluster.Zone, HasState: !n.joining}
 	r.Since, _ = n.memberSince(n.id)
-	// The release that knows only the first feature level dials a member's address, so it cannot reach a member with
-	// traits in its address. If the options give this node traits anyway, that release is not in the cluster.
-	if n.isStopping() && (n.Level() > LevelFirst || r.Traits != "") {
+	if n.isStopping() {
 		r.Traits += storage.Stopping
 	}
 	return r
@@ -56,15 +51,9 @@ func (r seatRequest) isMetBy(seat storage.Seat) bool {
 	return seat.Traits == r.Traits && seat.Zone == r.Zone
 }
 
-// decodeSeatRequest reads the question askSeat or askJoin.
-func decodeSeatRequest(f link.Frame) (r seatRequest, err error) {
-	if f.Code == askSeat {
-		err = json.Unmarshal(f.Body, &r)
-	} else if len(f.Body) > 0 {
-		r.Role = f.Body[0]
-		r.Traits = storage.Traits(f.Body[1:])
-	}
-	if err != nil || !r.Traits.Valid() || len(r.Zone) > storage.ZoneMax {
+// decodeSeatRequest reads the body of the question askSeat.
+func decodeSeatRequest(body []byte) (r seatRequest, err error) {
+	if json.Unmarshal(body, &r) != nil || !r.Traits.Valid() || len(r.Zone) > storage.ZoneMax {
 		return r, link.ErrFrame
 	}
 	return r, nil
@@ -75,14 +64,13 @@ func (n *Node) askToJoin(role byte) error {
 	if n.IsLeader() {
 		return n.admit(n.id, n.seatRequest(role))
 	}
-	return n.askAllForSeat(n.seatRequest(role), n.askInAnyRelease)
+	return n.askAllForSeat(n.seatRequest(role))
 }
 
 // askAllForSeat sends a request to all peers, because this node may not know which one leads. It returns ErrRemoved
-// if the leader refuses it for good, and errOlderRelease if no node that answers knows the question.
-func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, seatRequest) error) error {
-	var older, newer bool
-	askOne := func(ctx context.Context, node string) error { return ask(ctx, node, r) }
+// if the leader refuses it for good.
+func (n *Node) askAllForSeat(r seatRequest) error {
+	askOne := func(ctx context.Context, node string) error { return n.askForSeat(ctx, node, r) }
 	for _, err := range n.askEach(n.otherNodes(), n.askTimeout(), askOne) {
 		switch {
 		case err == nil:
@@ -90,14 +78,7 @@ func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, se
 		case errors.Is(err, ErrRemoved):
 			n.seats.barred.Store(true)
 			return err
-		case errors.Is(err, errOlderRelease):
-			older = true
-		case errors.Is(err, errNotGranted):
-			newer = true
 		}
-	}
-	if older && !newer {
-		return fmt.Errorf("%w: %w", ErrNoLeader, errOlderRelease)
 	}
 	return errNotGranted
 }
@@ -107,23 +88,11 @@ func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error
 	body, _ := json.Marshal(r) // never fails
 	reply, _, err := n.controlClient.Ask(ctx, node, askSeat, body)
 	switch {
-	case reply.Code == replyRefused:
-		return errOlderRelease
 	case stageIn(reply) == stageNotMember:
 		return ErrRemoved
 	case err == nil && reply.Code == replyTryAgain:
 		return errNotGranted
 	}
-	return cmp.Or(err, unlessDone(reply))
-}
-
-// askInAnyRelease sends a request to a node, and returns nil if that node leads and has granted it. If the node runs
-// an older release, it asks again with askJoin, which has only the role and the traits.
-func (n *Node) askInAnyRelease(ctx context.Context, node string, r seatRequest) error {
-	if err := n.askForSeat(ctx, node, r); !errors.Is(err, errOlderRelease) {
-		return err
-	}
-	reply, _, err := n.controlClient.Ask(ctx, node, askJoin, append([]byte{r.Role}, r.Traits...))
 	return cmp.Or(err, unlessDone(reply))
 }
 
@@ -143,8 +112,8 @@ type announcement struct {
 }
 
 // announceSeat asks the leader once to write this node's traits and zone into its seat, if the seat differs. It
-// reports whether it must be called again soon. A leader of an older release may grant the request without writing
-// all of it, so announceSeat repeats a granted request only after a lease.
+// reports whether it must be called again soon. The new seat takes a while to arrive here, so announceSeat repeats a
+// granted request only after a lease.
 func (n *Node) announceSeat() (pending bool) {
 	c := n.cfg.Cluster
 	last := &n.seats.announced
@@ -168,7 +137,7 @@ func (n *Node) announceSeat() (pending bool) {
 		defer cancel()
 		asking, end := n.untilLeaderChanges(ctx, leader)
 		defer end()
-		err = n.askInAnyRelease(asking, string(leader), r)
+		err = n.askForSeat(asking, string(leader), r)
 	}
 	if err == nil {
 		*last = announcement{r, term, time.Now()}
@@ -176,14 +145,13 @@ func (n *Node) announceSeat() (pending bool) {
 	return err != nil
 }
 
-// answerSeatRequest answers the questions askSeat and askJoin.
+// answerSeatRequest answers the question askSeat.
 func (srv *rpcServer) answerSeatRequest(from string, f link.Frame) (code byte, answer []byte) {
 	n := srv.node
-	isFounding := n.foundedAtLevel > 0 && !n.isOpen.Load() // a founder raises the feature level first
-	if !srv.leads() || isFounding {
+	if !srv.leads() || n.hasOldData() { // a node that is too old for the raise must not become a member before it
 		return replyTryAgain, nil
 	}
-	r, err := decodeSeatRequest(f)
+	r, err := decodeSeatRequest(f.Body)
 	if err == nil {
 		err = n.admit(from, r)
 	}

@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"errors"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -10,69 +8,23 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
-// A leader of an older release gets what it understands, and is not asked to take back a node that runs.
-func TestSeatRequestsToAnOlderLeader(t *testing.T) {
-	ephemeral := func(c *Config) {
-		inMemory(c)
-		c.Cluster.Ephemeral, c.Cluster.Zone = true, "z"
-	}
-	inCluster(t, "a b", ephemeral, func(t *testing.T, c *trio) {
-		c.lose("b")
-		joins := make(chan string, 100)
-		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
-			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-				for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
-					reply := link.Frame{Number: f.Number, Code: replyRefused, Body: []byte("unknown question")}
-					switch f.Code {
-					case askJoin:
-						joins <- string(f.Body)
-						reply.Code = replyDone
-					case askStage:
-						reply.Code, reply.Body = replyStage, []byte{byte(stageNotMember)}
-					}
-					_, _ = conn.Write(reply.Encode())
-				}
-			}})
-		older.Start()
-		defer older.Close()
-		a := c.nodes["a"]
-		time.Sleep(2 * time.Second)
-		a.BeginStop(0)
-		if err := a.askToJoin(onlyTraits); err != nil || len(joins) != 1 || <-joins != "\x02mes" || a.Err() != nil {
-			t.Errorf("the request: %v; the node: %v", err, a.Err())
-		}
-		time.Sleep(10 * time.Second)
-		if !errors.Is(a.Err(), ErrRemoved) || len(joins) > 0 {
-			t.Errorf("after %d requests to join: %v", len(joins), a.Err())
-		}
-	})
-}
-
 // No request can put text into a seat that changes how the rest of it is read.
 func FuzzSeatRequest(f *testing.F) {
-	for _, body := range []string{"", "\x02me", "\x00#", `{"traits":"m@"}`, `{"zone":"` + strings.Repeat("z", ZoneMax+1) + `"}`, `{"role":1,"zone":"#"}`} {
-		f.Add(askJoin, []byte(body))
-		f.Add(askSeat, []byte(body))
+	for _, body := range []string{"", `{"traits":"m@"}`, `{"zone":"` + strings.Repeat("z", ZoneMax+1) + `"}`, `{"role":1,"zone":"#"}`} {
+		f.Add([]byte(body))
 	}
-	f.Fuzz(func(t *testing.T, code byte, body []byte) {
-		r, err := decodeSeatRequest(link.Frame{Code: code, Body: body})
+	f.Fuzz(func(t *testing.T, body []byte) {
+		r, err := decodeSeatRequest(body)
 		address := string(storage.Seat{Node: "a", Traits: r.Traits, Zone: r.Zone, Identity: "ID"}.Address())
 		if err == nil && (len(r.Zone) > ZoneMax || strings.Count(address, "#") != 2 || strings.Contains(address, "@")) {
 			t.Errorf("%q becomes %s", body, address)
 		}
 	})
-}
-
-func TestSeatRequestOfAnOlderRelease(t *testing.T) {
-	if r, err := decodeSeatRequest(link.Frame{Code: askJoin, Body: []byte("\x01me")}); err != nil || r != (seatRequest{Role: joinWithVote, Traits: "me"}) {
-		t.Errorf("%+v, %v", r, err)
-	}
 }
 
 func TestStoppingVoterIsNoBetterLeader(t *testing.T) {
@@ -114,29 +66,6 @@ func TestAddressesStayNamesAtTheFirstLevel(t *testing.T) {
 			if string(s.Address) != string(s.ID) {
 				t.Errorf("%s has the address %q", s.ID, s.Address)
 			}
-		}
-	})
-}
-
-// During a rollout, the node that refuses the question need not be the leader.
-func TestOlderFollowerEndsNoRejoin(t *testing.T) {
-	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
-		a := c.nodes["a"]
-		c.lose("b")
-		c.lose("c")
-		for node, code := range map[string]byte{"b": replyRefused, "c": replyTryAgain} {
-			peer := mesh.New(mesh.Config{Cluster: "test", Node: node, Listener: c.wires.Listen("addr-" + node), Logger: a.log},
-				map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-					for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
-						_, _ = conn.Write(link.Frame{Number: f.Number, Code: code, Body: nil}.Encode())
-					}
-				}})
-			peer.Start()
-			defer peer.Close()
-		}
-		time.Sleep(2 * time.Second)
-		if err := a.askAllForSeat(a.seatRequest(joinWithoutVote), a.askForSeat); !errors.Is(err, ErrNoLeader) || errors.Is(err, errOlderRelease) {
-			t.Error(err)
 		}
 	})
 }

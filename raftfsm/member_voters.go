@@ -285,8 +285,5 @@ func (n *Node) isFit(node string) bool {
 	if report == nil || report.Silent == neverHeard || time.Since(at)+time.Duration(report.Silent) >= recently {
 		return false
 	}
-	if n.Level() < Level2 { // renewals say nothing about the follower's state
-		return true
-	}
 	return !report.Differs && time.Duration(report.Delay) < recently
 }

@@ -48,7 +48,7 @@ func writePeers(t testing.TB, dir string, list any) {
 }
 
 func votersOf(n *Node) (names []string) {
-	for name, votes := range n.Voters() {
+	for name, votes := range n.HasVoteByMember() {
 		if votes {
 			names = append(names, name)
 		}

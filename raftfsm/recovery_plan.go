@@ -93,10 +93,6 @@ func (s survivor) obstacle() error {
 	case s.Leader != "":
 		return refusef("node %q has a leader, %q, so the cluster needs no recovery; if other nodes cannot reach that one, repair the network",
 			s.Node, s.Leader)
-	case s.Condition == isOlder:
-		return refusef("node %q has survived, and its release of Chronos cannot recover while it runs; "+
-			"start it with this release and its directory, or recover with %s. If you stop it instead, the writes that only it has are lost",
-			s.Node, storage.PeersFile)
 	case s.Condition == isAhead:
 		return fmt.Errorf("%w; send requests to node %q", errRecoveredAlready, s.Node)
 	case lostBecause[s.Condition] == "":

@@ -46,7 +46,7 @@ func TestPlanRecovery(t *testing.T) {
 		survivors, lost, refusal string
 	}{
 		"half of the voters, and others": {answers: answers{"b": is(isSound), "n": is(isSound)}, survivors: "a b n", lost: "c d"},
-		"more than half":                 {answers: answers{"b": is(isSound), "c": is(isOlder)}, refusal: "a majority of the voters answers"},
+		"more than half":                 {answers: answers{"b": is(isSound), "c": is(isSound)}, refusal: "a majority of the voters answers"},
 		"replacements do not count":      {answers: answers{"b": is(isEmpty), "c": is(isEmpty), "d": is(isLeftBehind)}, survivors: "a", lost: "b c d n"},
 		"nodes that are no members":      {answers: answers{"x": rejoins, "r": rejoins, "y": is(isSound), "z": is(isSilent)}, survivors: "a x", lost: "b c d n r y"},
 		"one has a leader":               {answers: answers{"n": {Condition: isSound, Leader: "c"}}, refusal: `node "n" has a leader, "c"`},

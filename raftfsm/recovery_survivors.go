@@ -23,7 +23,6 @@ const (
 	isEmpty      condition = "empty"   // it waits to join, perhaps under the name of a lost member
 	isOpening    condition = "opening" // it has not read its directory yet
 	isSound      condition = "sound"
-	isOlder      condition = "older"       // its release does not know the question
 	isLeftBehind condition = "left behind" // by an earlier recovery
 	isAhead      condition = "ahead"       // it belongs to a recovery in which this node has no part yet
 )
@@ -39,7 +38,7 @@ type survivor struct {
 }
 
 // canVote reports whether the node would give its vote in an election.
-func (s survivor) canVote() bool { return s.Condition == isSound || s.Condition == isOlder }
+func (s survivor) canVote() bool { return s.Condition == isSound }
 
 // describeSelf returns this node's answer to askSurvivor.
 func (n *Node) describeSelf() (survivor, error) {
@@ -115,10 +114,6 @@ func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
 		return survivor{Condition: isAhead}
 	case err != nil:
 		return survivor{Condition: isSilent}
-	case reply.Code == replyRefused && n.isRunning(node):
-		return survivor{Condition: isOlder}
-	case reply.Code == replyRefused:
-		return survivor{Condition: isEmpty}
 	case reply.Code != replyDone || json.Unmarshal(reply.Body, &s) != nil:
 		return survivor{Condition: isOpening} // it is there, and cannot say yet what it has
 	}

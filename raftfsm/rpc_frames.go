@@ -22,7 +22,7 @@ const (
 	askCommands   byte = 1 + iota // commit these commands
 	askStage                      // is there a cluster already?
 	askRenewLease                 // renew the lease of this incarnation
-	askJoin                       // add the node that asks; the body is a role, and its traits
+	_                             // not used; the numbers of the others must stay
 	askLeave                      // remove the node that asks, because it has lost its disk
 	askRemove                     // remove the named node
 	askChecksum                   // what is the checksum of your state after this entry?
@@ -32,20 +32,19 @@ const (
 	askClock                      // what does the clock of your machine show?
 )
 
-// askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
+// askApplied asks the leader up to which entry it has applied the log.
 const askApplied byte = 32
 
-// askSeat has a seatRequest in JSON. Older releases refuse it, and get askJoin instead. A leader that does not take
-// the node back answers with stageNotMember.
+// askSeat has a seatRequest in JSON. A leader that does not take the node back answers with stageNotMember.
 const askSeat byte = 40
 
-// Questions from feature level 6 on.
+// The questions about deferred results.
 const (
 	askDefer byte = 48 + iota // commit these results with the next entry; the answer does not wait for that
 	askAwait                  // callers wait for executions of these jobs, one on each line
 )
 
-// The questions of a recovery of running survivors, with bodies in JSON. Older releases refuse them.
+// The questions of a recovery of running survivors, with bodies in JSON.
 const (
 	askSurvivor byte = 64 + iota // do you have state, and how far does your log go?
 	askRecover                   // plan a recovery, or lead it
@@ -54,7 +53,7 @@ const (
 )
 
 // askPermitted has a permit, and askCommands, askRemove or askOnlyTime with its body. A leader answers with replyTimed.
-// Older releases refuse it, and get the question without a permit.
+// The previous release refuses it, and gets the question without a permit.
 const askPermitted byte = 80
 
 // askOnlyTime, within askPermitted, asks for nothing but the leader's time. Its permit extends an earlier one.

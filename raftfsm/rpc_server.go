@@ -116,7 +116,7 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f link.Frame) (co
 		return replyDone, srv.node.answerClock()
 	case askDepart:
 		return srv.answerDeparture(from)
-	case askSeat, askJoin:
+	case askSeat:
 		return srv.answerSeatRequest(from, f)
 	case askSurvivor:
 		return srv.answerSurvivor()
@@ -168,6 +168,9 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	if srv.node.raft.LastIndex() <= 1 {
 		return stageNew // the log has only the first configuration
 	}
+	if srv.node.hasOldData() {
+		return stageUnknown // catching up must not precede the raise
+	}
 	ctx, cancel := context.WithTimeout(ctx, srv.node.askTimeout())
 	defer cancel()
 	// Raft's list of members may be outdated, or contain an uncommitted change. So read it before and
@@ -210,7 +213,7 @@ func (srv *rpcServer) changeMembers(from string, f link.Frame, check func() erro
 }
 
 // renewLease renews the lease of the node that asks, if that is a member and this one leads. body has the
-// node's incarnation (which start of it this is) and, from feature level 2 on, checksums of its state.
+// node's incarnation (which start of it this is) and checksums of its state.
 // These show whether it has diverged. The answer is a Report about all members.
 func (srv *rpcServer) renewLease(ctx context.Context, from string, body []byte) (code byte, answer []byte) {
 	renewal := &renewalRequest{}

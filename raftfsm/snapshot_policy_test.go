@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -102,7 +101,6 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		entries                    uint64
 		logBytes, saved, snapshot  int64
 		records                    uint64
-		level                      uint32
 		wantByEntries, wantByBytes bool
 	}{
 		"a short log":               {entries: 8191, logBytes: 64 * mib},
@@ -111,8 +109,6 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		"only its size pays":        {logBytes: 20 * mib, saved: 450 * mib, snapshot: 31 * mib},
 		"a huge state":              {entries: 1e7, logBytes: 1999 * mib, snapshot: 3000 * mib, records: 1e8},
 		"a huge state is paid for":  {entries: 1e7, logBytes: 2000 * mib, snapshot: 3000 * mib, wantByEntries: true, wantByBytes: true},
-		"a short way back":          {level: Level5, entries: 249_999, logBytes: 512 * mib, snapshot: 3000 * mib},
-		"a long way back":           {level: Level5, entries: 250_000, logBytes: 513 * mib, snapshot: 3000 * mib, wantByEntries: true, wantByBytes: true},
 		"SnapshotThreshold":         {cfg: Config{SnapshotThreshold: 10}, entries: 10, snapshot: 3000 * mib, wantByEntries: true},
 		"SnapshotBytes":             {cfg: Config{SnapshotBytes: mib}, logBytes: 2 * mib, snapshot: 3000 * mib, wantByBytes: true},
 		"SnapshotBytes and records": {cfg: Config{SnapshotBytes: mib}, logBytes: 2 * mib, records: 2 * mib},
@@ -120,9 +116,8 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		"no SnapshotBytes":          {cfg: Config{SnapshotBytes: -1}, logBytes: 3000 * mib},
 	} {
 		g := storage.Growth{Bytes: c.logBytes, Saved: c.saved, SnapshotIndex: 100, SnapshotSize: c.snapshot}
-		level := cmp.Or(c.level, Level6)
-		byEntries := c.cfg.hasEntriesForSnapshot(g, 100+c.entries, level)
-		byBytes := c.cfg.hasBytesForSnapshot(g, func() uint64 { return c.records }, level)
+		byEntries := c.cfg.hasEntriesForSnapshot(g, 100+c.entries)
+		byBytes := c.cfg.hasBytesForSnapshot(g, func() uint64 { return c.records })
 		if byEntries != c.wantByEntries || byBytes != c.wantByBytes {
 			t.Errorf("%s: due by entries: %v, by bytes: %v", name, byEntries, byBytes)
 		}

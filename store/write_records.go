@@ -109,11 +109,6 @@ func (t *Tx) EvictJob(job string, s *Schedule) {
 	}
 }
 
-// EvictNewJob is another name for EvictJob.
-//
-// Deprecated: Use [Tx.EvictJob].
-func (t *Tx) EvictNewJob(job string, s *Schedule) { t.EvictJob(job, s) }
-
 // PutLock writes locks/{job}, or locks/{job}@{node}.
 func (t *Tx) PutLock(job string, l *Lock) error { return t.Put(lockKey(job), l) }
 

@@ -48,8 +48,6 @@ type Config struct {
 	Jitter func(execution string, attempt int32) float64
 	// Propose commits a command, and stamps it with the wall clock.
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
-	// EnableLevel enables a feature level for a call that works only then, if all members know it.
-	EnableLevel func(ctx context.Context, level uint32, call string)
 	// ResultError returns the error for a result that is not CODE_OK.
 	ResultError func(*raftfsm.Result) error
 	// RemoveAbortedRestore removes what an aborted restore has left.

@@ -100,7 +100,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo, Slots: int(x.Standby),
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1, a.jitter(id, x.Attempts)), firstStart: x.FirstStart, trace: x.Trace,
-			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
+			wokenFrom: store.WokenFrom(x), redrive: store.LastRedrive{Attempts: x.AttemptsBeforeRedrive, FailedSteps: x.RepeatsFailedSteps},
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x), mayRenew: store.MayRenewPayload(x),
 			redrivenUnder: x.RedrivenUnder, expiry: store.ExpiryOf(def, x), ownAttempts: x.MaxAttempts, ownTimeout: time.Duration(x.Timeout),
 			createdAt: x.CreatedAt, hasPayload: x.HasPayload, earlier: earlierOf(x),

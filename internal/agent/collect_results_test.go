@@ -30,9 +30,6 @@ func agentWithLoad(t *testing.T, attempts, capacity int) *Agent {
 	a.node = node
 	open := &raftfsm.Open{Node: "node", Incarnation: a.Incarnation(), Capacity: int64(capacity), Handlers: []string{"h"}, Features: node.Knows()}
 	mustCommit(t, a, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: open}})
-	if err := node.RaiseTo(t.Context(), raftfsm.Level4, "the test needs it"); err != nil {
-		t.Fatal(err)
-	}
 	putAndTrigger(t, a, "plain", attempts, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 	putAndTrigger(t, a, "keyed", 2, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL, ConcurrencyKey: "k", ConcurrencyLimit: 1})
 	putAndTrigger(t, a, "buffered", 2, &store.Definition{Overlap: store.Overlap_OVERLAP_BUFFER_ONE})

@@ -53,18 +53,8 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 }
 
 // isTooLate reports whether an attempt is past its deadline, and the state machine ends its execution if it comes back.
-// At an older feature level it would be assigned again, so it starts late.
 func (a *Agent) isTooLate(state *attemptState) bool {
-	if a.expiresWithin(state, 0) {
-		return true
-	}
-	if state.startBy == 0 || a.cfg.Now().UnixNano() <= state.startBy || !a.opened.Load() {
-		return false
-	}
-	if state.firstStart != 0 { // the deadline is that of Retry.MaxElapsed
-		return a.node.Level() >= raftfsm.Level7
-	}
-	return a.node.Level() >= raftfsm.Level5
+	return a.expiresWithin(state, 0) || (state.startBy != 0 && a.cfg.Now().UnixNano() > state.startBy && a.opened.Load())
 }
 
 // expiresWithin reports whether Job.Expires lets no attempt of an execution start after a delay.

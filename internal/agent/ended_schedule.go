@@ -17,10 +17,6 @@ func (a *Agent) noteEnd(at *dispatch.Attempt, end scheduleend.End, version uint6
 		return
 	}
 	state := at.Tag.(*attemptState)
-	if a.node.Level() < raftfsm.Level9 { // no record says when it was redriven, so only retries end
-		state.isBeyondEnd = at.Number > int(state.redrive.Attempts)+1
-		return
-	}
 	state.isBeyondEnd = state.redrivenUnder != version
 }
 

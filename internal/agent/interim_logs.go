@@ -20,7 +20,7 @@ const (
 // SetInterimOutput notes the output that an attempt has so far, up to most bytes.
 func (a *Agent) SetInterimOutput(at *dispatch.Attempt, output []byte, most int) {
 	state, ok := at.Tag.(*attemptState)
-	if !ok || a.node.Level() < raftfsm.Level5 {
+	if !ok {
 		return
 	}
 	state.log.setOutput(output, min(most, interimOutputMax))
@@ -29,7 +29,7 @@ func (a *Agent) SetInterimOutput(at *dispatch.Attempt, output []byte, most int) 
 
 // noteInterim queues an attempt whose log or output has changed for the next commit.
 func (a *Agent) noteInterim(at *dispatch.Attempt, log *attemptLog) {
-	if a.node.Level() < raftfsm.Level5 || log.awaitsCommit.Swap(true) { // older members do not know interim logs
+	if log.awaitsCommit.Swap(true) {
 		return
 	}
 	r := a.progress

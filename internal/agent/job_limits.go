@@ -111,13 +111,11 @@ func (a *Agent) adjustLimits(limits jobLimits, shortage *logonce.Condition) (set
 	} else {
 		shortage.End(a.log, "chronos: attempts no longer wait for memory")
 	}
-	if a.node.Level() >= raftfsm.Level7 {
-		if !a.commitLimits(limits.records()) {
-			return false
-		}
-		for job, limit := range limits {
-			a.memory.TurnAway(job, limit.attempts)
-		}
+	if !a.commitLimits(limits.records()) {
+		return false
+	}
+	for job, limit := range limits {
+		a.memory.TurnAway(job, limit.attempts)
 	}
 	return len(limits) == 0 && !a.memory.HasWaiting()
 }

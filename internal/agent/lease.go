@@ -35,7 +35,6 @@ type lease struct {
 	committing        atomic.Bool               // see commitIf
 	wake              chan struct{}
 	opened            chan struct{}             // a node has opened a session
-	labelsDue         chan struct{}             // this node's labels must be announced
 	fencedAt          atomic.Pointer[time.Time] // when it was fenced
 	rejoinFailures    logonce.Condition         // it cannot join again
 }
@@ -53,7 +52,7 @@ const (
 )
 
 func newLease(a *Agent) *lease {
-	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), labelsDue: make(chan struct{}, 1)}
+	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1)}
 	l.pulse.Gap = l.length() / 2
 	l.countFrom(time.Now())
 	return l
@@ -65,9 +64,6 @@ func (l *lease) start() {
 	l.countFrom(time.Now())
 	l.a.done.Go(l.watchExpiry)
 	l.a.done.Go(l.renew)
-	if len(l.a.cfg.Labels) > 0 {
-		l.a.done.Go(l.announceLabels)
-	}
 }
 
 // countFrom lets the lease count from a time: when the newest answered renewal was sent.
@@ -358,9 +354,6 @@ func (l *lease) awaitResults() {
 
 // watchLog wakes the goroutines that have to react to a committed batch.
 func (l *lease) watchLog(eff *raftfsm.Effects) {
-	if eff.Raised || eff.Restored { // the cluster's feature level may allow this node's labels now
-		signal(l.labelsDue)
-	}
 	if len(eff.Opened) > 0 { // the leader checks at once whether a node can run jobs now
 		signal(l.opened)
 	}
@@ -369,31 +362,4 @@ func (l *lease) watchLog(eff *raftfsm.Effects) {
 			l.requestFence() // the leader has ended this node's lease: cancel all that it runs
 		}
 	}
-}
-
-// announceLabels commits the labels of this node, which decide what jobs it receives. Older releases do not
-// understand labels, so the cluster may not have allowed them when this node started. labelsDue signals
-// that this may have changed, such as after an upgrade. A commit that fails is retried.
-func (l *lease) announceLabels() {
-	for {
-		select {
-		case <-l.labelsDue:
-		case <-l.a.ctx.Done():
-			return
-		}
-		for l.announceOnce() != nil {
-			select {
-			case <-time.After(l.renewalInterval()):
-			case <-l.a.ctx.Done():
-				return
-			}
-		}
-	}
-}
-
-// announceOnce tries once to commit this node's session, with its labels.
-func (l *lease) announceOnce() error {
-	ctx, cancel := context.WithTimeout(l.a.ctx, l.length())
-	defer cancel()
-	return l.a.withSessionLock(ctx, func() error { return l.a.announce(ctx) })
 }

@@ -2,8 +2,6 @@ package agent
 
 import (
 	"time"
-
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // Between starved nodes, the answer to a renewal takes longer than the usual lease allows. A node then commits a longer
@@ -25,7 +23,7 @@ func (l *lease) presentLength() time.Duration {
 // lengthFor returns the lease that a lag needs, 0 if the usual one is enough or must not grow.
 func (l *lease) lengthFor(lag time.Duration) time.Duration {
 	needed := lag * lagsPerLease
-	if lag < starvedLag || needed <= l.length() || l.a.cfg.Cluster.FixedLease || l.a.node.Level() < raftfsm.Level7 {
+	if lag < starvedLag || needed <= l.length() || l.a.cfg.Cluster.FixedLease {
 		return 0
 	}
 	return needed

@@ -3,10 +3,8 @@ package agent
 import (
 	"bytes"
 	"context"
-	"io"
-	"log" //nolint:depguard // only to learn where slog's built-in handler writes
+	"io" //nolint:depguard // only to learn where slog's built-in handler writes
 	"log/slog"
-	"reflect"
 	"slices"
 )
 
@@ -14,23 +12,15 @@ import (
 // writes a record as the line to keep. attemptOf returns the function that keeps a line with the attempt
 // of a context, or nil outside an attempt.
 func LogHandler(next slog.Handler, format func(io.Writer) slog.Handler, attemptOf func(context.Context) KeepLine) slog.Handler {
-	h := &logHandler{next: next, format: format, attemptOf: attemptOf}
-	if reflect.TypeOf(next).String() == "*slog.defaultHandler" { // slog does not export it
-		h.direct = slog.NewTextHandler(log.Writer(), nil)
-	}
-	return h
+	return &logHandler{next: next, format: format, attemptOf: attemptOf}
 }
 
 // KeepLine keeps a line that an attempt has logged.
-type KeepLine func(ctx context.Context, line []byte)
+type KeepLine func(line []byte)
 
 // logHandler copies records to the attempts that log them.
 type logHandler struct {
-	next slog.Handler
-	// direct is set if next is slog's built-in handler, which writes through the package log. After
-	// slog.SetDefault, log writes to the default handler, and would wait for itself if that is this one.
-	// direct then takes the place of next.
-	direct    slog.Handler
+	next      slog.Handler
 	format    func(io.Writer) slog.Handler
 	attemptOf func(context.Context) KeepLine
 	with      []func(slog.Handler) slog.Handler // attributes and groups, for the line
@@ -44,19 +34,10 @@ func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
 func (h *logHandler) Handle(ctx context.Context, rec slog.Record) error {
 	if keep := h.attemptOf(ctx); keep != nil {
 		if line := h.line(ctx, rec); len(line) > 0 {
-			keep(ctx, line)
+			keep(line)
 		}
 	}
-	if h.direct != nil && defaultLeadsBack() {
-		return h.direct.Handle(ctx, rec)
-	}
 	return h.next.Handle(ctx, rec)
-}
-
-// defaultLeadsBack reports whether slog's default handler passes its records to the package log.
-func defaultLeadsBack() bool {
-	h, ok := slog.Default().Handler().(*logHandler)
-	return ok && h.direct != nil
 }
 
 // line formats a record. It is empty if the format drops the record.
@@ -84,8 +65,5 @@ func (h *logHandler) and(with func(slog.Handler) slog.Handler) slog.Handler {
 	out := *h
 	out.next = with(h.next)
 	out.with = append(slices.Clip(h.with), with)
-	if h.direct != nil {
-		out.direct = with(h.direct)
-	}
 	return &out
 }

@@ -130,7 +130,7 @@ func (s payloadSource) readShared(r *store.Reader) ([]byte, error) {
 // checkSchedule returns errOutdated if a run's group has got a new schedule since the assignment. The next assignment gives
 // the run the previous success that goes with the new payload. Unschedule itself recalls a first attempt.
 func checkSchedule(r *store.Reader, at *dispatch.Attempt) error {
-	if at.Number == 1 || r.Applied().GetLevel() < raftfsm.Level9 {
+	if at.Number == 1 {
 		return nil
 	}
 	job, exec, _ := store.SplitID(at.ID)

@@ -36,7 +36,7 @@ func (p *progress) set(done, total int64) (mustQueue bool) {
 // addProgressAndLog adds to the result of an attempt how far it had come, and what it has logged.
 func (a *Agent) addProgressAndLog(finish *raftfsm.Finish, res dispatch.Result) {
 	state, ok := res.Tag.(*attemptState)
-	if !ok || a.node.Level() < raftfsm.Level4 { // older members do not know these fields
+	if !ok {
 		return
 	}
 	finish.Log = takeLog(res)
@@ -145,11 +145,8 @@ func (r *progressReports) commit() {
 		body := &raftfsm.ReportProgress{Job: job, Execution: exec, Token: at.Token, Progress: p}
 		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
 	}
-	if len(attempts) > 0 {
-		r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress") // raises the feature level, if all members know it
-	}
 	batch = append(batch, r.takeInterimLogs(now)...)
-	if len(batch) == 0 || r.a.node.Level() < raftfsm.Level4 { // an older member would not know the command
+	if len(batch) == 0 {
 		return
 	}
 	if _, err := r.a.node.Propose(r.a.ctx, batch); err != nil {

@@ -45,13 +45,11 @@ type attemptState struct {
 	retry       *store.Retry
 	delay       time.Duration // after a failure; drawn in advance, so that IsLast knows it
 	firstStart  int64         // of the attempts since the last redrive; 0 if this is the first
-	handler     string
-	failedOn    []string // the nodes on which earlier attempts have failed
-	interrupted int      // how many attempts in a row a stop or a crash has ended before this attempt
-	startBy     int64    // see deadlineOf
-	expiry      int64    // see store.ExpiryOf
-	lane        uint32   // in which it has waited for a node
-	jobBytes    int      // of the job's payload
+	interrupted int           // how many attempts in a row a stop or a crash has ended before this attempt
+	startBy     int64         // see deadlineOf
+	expiry      int64         // see store.ExpiryOf
+	lane        uint32        // in which it has waited for a node
+	jobBytes    int           // of the job's payload
 	trace       *store.Trace
 	progress    progress
 	log         attemptLog
@@ -134,12 +132,10 @@ func (r *results) handBack(job, exec string, res dispatch.Result) {
 	back := &raftfsm.HandBack{
 		Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
 	}
-	if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
+	if back.Started {
 		back.Output = res.Output
 		back.Truncated = res.Truncated
 		back.Log = takeLog(res)
-	}
-	if back.Started {
 		r.warnIfInterruptedOften(job, exec, res)
 	}
 	r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})

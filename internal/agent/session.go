@@ -129,15 +129,10 @@ func (a *Agent) announce(ctx context.Context) error {
 // how many attempts it takes. incarnation identifies the session. If the leader has ended that
 // session already, the node cancels all that it runs and joins again.
 func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity int64) error {
-	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers()}
+	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers(), Labels: a.cfg.Labels, Features: a.node.Knows()}
 	if a.cfg.Cluster != nil {
 		body.Addr = a.node.Addr(a.cfg.Name)
 		body.Lease = int64(a.lease.requestLength())
-	}
-	highestSupportedLevel := a.node.Knows()
-	body.Features = highestSupportedLevel
-	if a.node.Level() >= raftfsm.Level2 { // older members do not know labels
-		body.Labels = a.cfg.Labels
 	}
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
 	switch {

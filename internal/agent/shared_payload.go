@@ -35,9 +35,9 @@ func (p *SharedPayload) NeedsCopy() bool {
 	return p.attempt != nil && len(p.attempt.Payload) <= payloadmem.Small
 }
 
-// Command returns the command that has to precede a checkpoint at a feature level, nil if none has to.
-func (p *SharedPayload) Command(level uint32) *raftfsm.Command {
-	if p.attempt == nil || p.isKept.Load() || level < raftfsm.Level8 {
+// Command returns the command that has to precede a checkpoint, nil if none has to.
+func (p *SharedPayload) Command() *raftfsm.Command {
+	if p.attempt == nil || p.isKept.Load() {
 		return nil
 	}
 	payload, ok := p.original()

@@ -29,7 +29,7 @@ const (
 // askForStandbys adds the request to the results of short attempts. A failure asks for nothing, so that a node which
 // fails each attempt at once does not get all the work.
 func (r *results) askForStandbys(batch []*raftfsm.Command) {
-	if r.a.node.Level() < raftfsm.Level7 || r.a.node.HoldsResults() {
+	if r.a.node.HoldsResults() {
 		return
 	}
 	for _, c := range batch {

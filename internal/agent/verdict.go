@@ -55,9 +55,7 @@ func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
 	res.Started = a.results.wallTime(res.Started)
 	res.Ended = a.results.wallTime(res.Ended)
 	finish := finishCommand(job, exec, res, a.cfg.Now())
-	if a.node.Level() >= raftfsm.Level6 { // older members do not know the field
-		finish.Retry = &store.Retry{MaxAttempts: state.retry.GetMaxAttempts(), MaxElapsed: state.retry.GetMaxElapsed()}
-	}
+	finish.Retry = &store.Retry{MaxAttempts: state.retry.GetMaxAttempts(), MaxElapsed: state.retry.GetMaxElapsed()}
 	a.declineIfUndecodable(finish, res)
 	forecast := a.forecast(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
 	verdict := Verdict{Final: forecast.Fails, Expired: forecast.Fails && forecast.Expires, finish: finish}

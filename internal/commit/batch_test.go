@@ -198,7 +198,7 @@ func TestCommandThatWaitsForANodeIsProposedAgainAsItIs(t *testing.T) {
 		const nodeTakes = 3 * time.Second
 		time.AfterFunc(nodeTakes, func() { _, _ = f.Propose(f.ctx, handBack) })
 		built := 0
-		all, outcomes := listOf(t, Fixed(Need{}, emptyCommand()), Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
+		all, outcomes := listOf(t, Fixed(emptyCommand()), Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
 			built++
 			return cancel, nil
 		}})
@@ -227,7 +227,7 @@ func TestWaitForANodeEndsWithAnError(t *testing.T) {
 				ctx, cancel := context.WithTimeout(f.ctx, time.Minute)
 				defer cancel()
 				time.AfterFunc(time.Second, func() { c.end(f, cancel) })
-				_, err := f.Call("").Commit(ctx, Fixed(Need{}, cmd))
+				_, err := f.Call("").Commit(ctx, Fixed(cmd))
 				wantError(t, err, c.want, false)
 			})
 		})

@@ -41,16 +41,15 @@ func (c *Call) Part() *Call {
 
 // A Change is one command of a call.
 type Change struct {
-	Needs Need
-	Job   string // the job that Command receives; empty if it needs none
+	Job string // the job that Command receives; empty if it needs none
 	// Command checks the job and returns the command for it, nil if there is nothing to do. It is
 	// called again if the job changes before the command is applied.
 	Command func(old planner.StoredJob) (*raftfsm.Command, error)
 }
 
 // Fixed returns the change for a command that does not depend on the state.
-func Fixed(needs Need, cmd *raftfsm.Command) Change {
-	return Change{Needs: needs, Command: func(planner.StoredJob) (*raftfsm.Command, error) { return cmd, nil }}
+func Fixed(cmd *raftfsm.Command) Change {
+	return Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return cmd, nil }}
 }
 
 // An Outcome says how a change has ended. All fields are nil if there was nothing to do.
@@ -60,10 +59,10 @@ type Outcome struct {
 	Err error // why the call's checks or the state machine have refused the change
 }
 
-// Changes are many changes, at most one for each job. Needs, Job and Command return the fields of change i.
+// Changes are many changes, at most one for each job. Needs, Job and Command describe change i.
 type Changes struct {
 	Count   int
-	Needs   func(i int) Need // nil if no change needs a feature level
+	Needs   func(i int) Need // nil if no change needs more than Call.Needs
 	Job     func(i int) string
 	Command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
 	// Read has the job of each change, if the caller has read them already. If it is nil, CommitEach reads them.
@@ -74,10 +73,9 @@ type Changes struct {
 }
 
 // FixedAll returns the changes for commands that do not depend on the state. Up to BatchSize of them keep their order.
-func FixedAll(needs Need, cmds []*raftfsm.Command, done func(i int, o Outcome) error) Changes {
+func FixedAll(cmds []*raftfsm.Command, done func(i int, o Outcome) error) Changes {
 	return Changes{
 		Count:   len(cmds),
-		Needs:   func(int) Need { return needs },
 		Job:     func(int) string { return "" },
 		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return cmds[i], nil },
 		Done:    done,
@@ -88,7 +86,6 @@ func FixedAll(needs Need, cmds []*raftfsm.Command, done func(i int, o Outcome) e
 func (c *Call) Commit(ctx context.Context, one Change) (out Outcome, err error) {
 	err = c.CommitEach(ctx, Changes{
 		Count:   1,
-		Needs:   func(int) Need { return one.Needs },
 		Job:     func(int) string { return one.Job },
 		Command: func(_ int, old planner.StoredJob) (*raftfsm.Command, error) { return one.Command(old) },
 		Done: func(_ int, o Outcome) error {
@@ -177,17 +174,14 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 	return cmd, nil
 }
 
-// nameSender names the handler's execution in a command that could bring back what an erasure removes. It does not
-// raise the feature level for that, because the user could then not go back to an older release.
+// nameSender names the handler's execution in a command that could bring back what an erasure removes.
 func (c *Call) nameSender(cmd *raftfsm.Command) error {
 	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil || cmd.GetScheduleGroup() != nil
 	if c.Sender == nil || !addsData {
 		return nil
 	}
 	sender, err := c.Sender()
-	if c.log.Node().Level() >= raftfsm.Level7 {
-		cmd.Sender = sender
-	}
+	cmd.Sender = sender
 	return err
 }
 
@@ -249,11 +243,10 @@ func CommandID() (uuid.UUID, error) {
 	return id, nil
 }
 
-// notable returns the notable change that the call's next command is a part of. It returns nil below feature
-// level 6, and does not raise the level, because the user could then not go back to an older release.
+// notable returns the notable change that the call's next command is a part of. It may be nil.
 func (c *Call) notable() (*store.Notable, error) {
 	n := c.PartOf
-	if n == nil || c.log.Node().Level() < raftfsm.Level6 {
+	if n == nil {
 		return nil, nil
 	}
 	if n.At == 0 {

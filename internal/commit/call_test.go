@@ -3,7 +3,6 @@ package commit
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 // build returns the outcome that cmd would be proposed with, as one of count changes of a call. It proposes nothing.
 func (f *fixture) build(c *Call, cmd *raftfsm.Command, count int) (out Outcome) {
 	f.t.Helper()
-	all := FixedAll(Need{}, []*raftfsm.Command{proto.CloneOf(cmd)}, func(_ int, o Outcome) error {
+	all := FixedAll([]*raftfsm.Command{proto.CloneOf(cmd)}, func(_ int, o Outcome) error {
 		out = o
 		return nil
 	})
@@ -104,14 +103,14 @@ func TestErrorAfterAnEffectIsUncertain(t *testing.T) {
 			_, err := c.Commit(ctx, one)
 			return err
 		}
-		noEffect := func() Change { return Fixed(Need{}, emptyCommand()) }
+		noEffect := func() Change { return Fixed(emptyCommand()) }
 		must(t, commit(f.ctx, call, noEffect()))
 		wantError(t, commit(canceled, call, noEffect()), context.Canceled, false)
 
 		must(t, commit(f.ctx, call, appending("job", "x")))
 		must(t, commit(f.ctx, call, noEffect()))
 		wantError(t, commit(canceled, call, noEffect()), context.Canceled, true)
-		wantError(t, commit(f.ctx, call, Fixed(Need{}, pause("unknown"))), errs.ErrNotFound, false)
+		wantError(t, commit(f.ctx, call, Fixed(pause("unknown"))), errs.ErrNotFound, false)
 		wantError(t, commit(canceled, call.Part(), noEffect()), context.Canceled, false)
 	})
 }
@@ -140,27 +139,6 @@ func TestHandlerOfAnErasedExecutionAddsNoData(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Neither field is worth the end of the rollback period.
-func TestSenderAndNotableChangeWaitForTheirLevels(t *testing.T) {
-	for level, c := range map[uint32]struct{ hasNotable, hasSender bool }{
-		raftfsm.Level5: {false, false},
-		raftfsm.Level6: {true, false},
-		raftfsm.Level7: {true, true},
-	} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			withLevels(t, level, raftfsm.Level, func(t *testing.T, f *fixture) {
-				call := f.Call("")
-				call.PartOf = &store.Notable{}
-				call.Sender = func() (string, error) { return "job/1", nil }
-				got := f.build(call, trigger("job", 1), 1).Cmd
-				if (got.PartOf != nil) != c.hasNotable || (got.Sender != "") != c.hasSender || f.node.Level() != level {
-					t.Errorf("%v at level %d", got, f.node.Level())
-				}
-			})
-		})
-	}
 }
 
 func TestCommandsOfACallShareOneNotableChange(t *testing.T) {

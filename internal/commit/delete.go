@@ -11,13 +11,13 @@ import (
 )
 
 // DeleteInSteps commits the command that deletes a job, and then those that end the rest of its executions.
-func (c *Call) DeleteInSteps(ctx context.Context, id string, needs Need, first func(planner.StoredJob) (*raftfsm.Command, error)) error {
-	last, err := c.Commit(ctx, Change{Needs: needs, Job: id, Command: first})
+func (c *Call) DeleteInSteps(ctx context.Context, id string, first func(planner.StoredJob) (*raftfsm.Command, error)) error {
+	last, err := c.Commit(ctx, Change{Job: id, Command: first})
 	if errors.Is(err, errs.ErrConflict) && last.Res.GetCount() > 0 { // in a refusal, Count is the number of triggers or schedules
 		return fmt.Errorf("%w: %s", errs.ErrTriggersWaiting, last.Res.Text)
 	}
 	for err == nil && last.Res.Count > 0 {
-		last, err = c.Commit(ctx, Fixed(Need{}, continueDeletion(id)))
+		last, err = c.Commit(ctx, Fixed(continueDeletion(id)))
 		if errors.Is(err, errs.ErrNotFound) || errors.Is(err, errs.ErrConflict) {
 			return nil // another call has ended the rest, or the job was put again
 		}

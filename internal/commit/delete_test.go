@@ -60,7 +60,7 @@ func TestDeletionGoesOnUntilNoExecutionIsLeft(t *testing.T) {
 					}
 					return time.Now()
 				}
-				must(t, f.Call("").DeleteInSteps(f.ctx, "job", Need{}, Fixed(Need{}, deletion("job")).Command))
+				must(t, f.Call("").DeleteInSteps(f.ctx, "job", Fixed(deletion("job")).Command))
 				if left, job := f.unfinished(), f.job("job").Job; steps != c.steps || left != 0 || (job != nil) != c.jobExists {
 					t.Errorf("after %d steps, %d executions are left, and the job is %v", steps, left, job)
 				}
@@ -81,7 +81,7 @@ func TestRefusalsOfADeletion(t *testing.T) {
 			"another version": {&raftfsm.Delete{Job: "job", HasExpect: true, ExpectVersion: 7}, errs.ErrConflict},
 			"a delayed item":  {&raftfsm.Delete{Job: "job"}, errs.ErrTriggersWaiting},
 		} {
-			err := f.Call("").DeleteInSteps(f.ctx, c.command.Job, Need{}, func(planner.StoredJob) (*raftfsm.Command, error) {
+			err := f.Call("").DeleteInSteps(f.ctx, c.command.Job, func(planner.StoredJob) (*raftfsm.Command, error) {
 				return &raftfsm.Command{Body: &raftfsm.Command_Delete{Delete: c.command}}, nil
 			})
 			if !errors.Is(err, c.want) || errors.Is(err, errs.ErrTriggersWaiting) != errors.Is(c.want, errs.ErrTriggersWaiting) {
@@ -93,14 +93,14 @@ func TestRefusalsOfADeletion(t *testing.T) {
 
 // The caller of the deletion may have crashed, so the Put cannot wait for it.
 func TestPutCompletesAnInterruptedDeletion(t *testing.T) {
-	withLevels(t, raftfsm.Level8, raftfsm.Level9, func(t *testing.T, f *fixture) {
+	withLevels(t, next, func(t *testing.T, f *fixture) {
 		f.putBacklog()
 		if f.apply(deletion("job")).Count == 0 {
 			t.Fatal("one entry has ended all executions")
 		}
-		_, err := f.Call("").Commit(f.ctx, needing(raftfsm.Level9, appending("job", "new")))
+		_, err := f.callNeeding(next).Commit(f.ctx, appending("job", "new"))
 		must(t, err)
-		if left, got, level := f.unfinished(), f.description("job"), f.node.Level(); left != 0 || got != "new" || level != raftfsm.Level9 {
+		if left, got, level := f.unfinished(), f.description("job"), f.node.Level(); left != 0 || got != "new" || level != next {
 			t.Errorf("%d executions are left, and the job has %q at level %d", left, got, level)
 		}
 	})

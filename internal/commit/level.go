@@ -22,7 +22,7 @@ type Need struct {
 }
 
 // enableLevels raises the feature level for changes that need it. That cannot be undone, and ends the
-// time in which a user can go back to an older release. So it is done only for a command that the state
+// time in which a user can go back to the previous release. So it is done only for a command that the state
 // machine accepts in a rehearsal. Other changes get their outcome here, and must not be proposed: answered
 // has their indexes.
 func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int]bool, err error) {
@@ -35,7 +35,7 @@ func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int
 			return c.Needs
 		}
 	}
-	at, highest := HighestNeed(l.Node().Level(), all.Count, all.Needs)
+	at, highest := highestNeed(l.Node().Level(), all.Count, all.Needs)
 	if highest.Level == 0 {
 		return nil, nil
 	}
@@ -98,7 +98,7 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 	for n, res := range results {
 		switch i := indexes[n]; {
 		case res.Code == raftfsm.Code_CODE_OK || waitsForDeletion(res):
-			if err := c.RefuseIfLevelIsKept(all.Needs(i)); err != nil {
+			if err := c.refuseIfLevelIsKept(all.Needs(i)); err != nil {
 				return nil, err
 			}
 			return nil, c.log.RaiseLevel(ctx, all.Needs(i))
@@ -114,9 +114,9 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 	return stale, nil
 }
 
-// HighestNeed returns the first of count needs that has the highest level, and its index. It returns
+// highestNeed returns the first of count needs that has the highest level, and its index. It returns
 // the zero need if the level in use meets them all.
-func HighestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highest Need) {
+func highestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highest Need) {
 	if needs == nil {
 		return 0, Need{}
 	}
@@ -132,22 +132,22 @@ func HighestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highe
 // RaiseLevel raises the feature level to meet a need, unless a member does not know that level. It checks the
 // members again, because a node may have joined since the caller has checked them.
 func (l *Log) RaiseLevel(ctx context.Context, n Need) error {
-	if err := l.CheckMembers(n); err != nil || l.Node().Level() >= n.Level {
+	if err := l.checkMembers(n); err != nil || l.Node().Level() >= n.Level {
 		return err
 	}
 	return errs.Translate(l.Node().RaiseTo(ctx, n.Level, n.Field+" needs it"))
 }
 
-// RefuseIfLevelIsKept refuses a need that would raise the feature level, if the call's scope keeps the level.
-func (c *Call) RefuseIfLevelIsKept(n Need) error {
+// refuseIfLevelIsKept refuses a need that would raise the feature level, if the call's scope keeps the level.
+func (c *Call) refuseIfLevelIsKept(n Need) error {
 	if inUse := c.log.Node().Level(); inUse < n.Level && c.Scope.KeepLevel {
 		return &bridge.LevelError{InUse: inUse, Needed: n.Level, Cause: n.Field}
 	}
 	return nil
 }
 
-// CheckMembers refuses a need that a member of the cluster does not know.
-func (l *Log) CheckMembers(n Need) error {
+// checkMembers refuses a need that a member of the cluster does not know.
+func (l *Log) checkMembers(n Need) error {
 	if l.Node().Level() >= n.Level {
 		return nil
 	}
@@ -165,7 +165,7 @@ const LevelPatience = 5 * time.Second
 // AwaitMembers waits up to LevelPatience until all members know the level of a need, and then refuses the need.
 func (l *Log) AwaitMembers(ctx context.Context, n Need) error {
 	for deadline := time.Now().Add(LevelPatience); ; {
-		err := l.CheckMembers(n)
+		err := l.checkMembers(n)
 		if !errors.Is(err, errs.ErrInvalid) || time.Now().After(deadline) {
 			return err
 		}
@@ -187,17 +187,4 @@ func (l *Log) memberTooOld(field string, level uint32, tooOld map[string]uint32)
 		return l.Invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
 	}
 	return l.Invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
-}
-
-// raiseSoonLimit limits how long a call waits for a feature level that it can do without.
-const raiseSoonLimit = time.Second
-
-// RaiseLevelSoon raises the feature level to meet a need, and gives up after raiseSoonLimit.
-func (l *Log) RaiseLevelSoon(ctx context.Context, n Need) error {
-	if l.Node().Level() >= n.Level {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, raiseSoonLimit)
-	defer cancel()
-	return l.RaiseLevel(ctx, n)
 }

@@ -3,6 +3,7 @@ package commit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -15,16 +16,45 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-func needing(level uint32, c Change) Change {
-	c.Needs = Need{Level: level, Field: "Field"}
-	return c
+// The levels of this release and of the three after it.
+const (
+	inUse = raftfsm.Level + iota
+	next
+	second
+	third
+)
+
+// A needy change needs a feature level.
+type needy struct {
+	Change
+	level uint32
 }
 
+// needyList is listOf for changes that need levels.
+func needyList(t *testing.T, list ...needy) (Changes, map[int]Outcome) {
+	var changes []Change
+	for _, c := range list {
+		changes = append(changes, c.Change)
+	}
+	all, outcomes := listOf(t, changes...)
+	all.Needs = func(i int) Need { return Need{Level: list[i].level, Field: "Field"} }
+	return all, outcomes
+}
+
+// callNeeding returns a call whose changes all need a level.
+func (f *fixture) callNeeding(level uint32) *Call {
+	call := f.Call("")
+	call.Needs = Need{Level: level, Field: "Field"}
+	return call
+}
+
+func accepted(level uint32, id string) needy { return needy{appending(id, "x"), level} }
+
 // refusedAt returns a change that needs a level, and that the state machine refuses.
-func refusedAt(level uint32) Change {
-	c := needing(level, Fixed(Need{}, pause("unknown")))
+func refusedAt(level uint32) needy {
+	c := Fixed(pause("unknown"))
 	c.Job = "unknown"
-	return c
+	return needy{c, level}
 }
 
 func TestHighestNeed(t *testing.T) {
@@ -37,45 +67,40 @@ func TestHighestNeed(t *testing.T) {
 		"all are met":              {5, []uint32{0, 5, 4}, 0, 0},
 		"the first of the highest": {5, []uint32{6, 0, 7, 7, 6}, 2, 7},
 	} {
-		at, got := HighestNeed(c.inUse, len(c.levels), func(i int) Need { return Need{Level: c.levels[i]} })
+		at, got := highestNeed(c.inUse, len(c.levels), func(i int) Need { return Need{Level: c.levels[i]} })
 		if at != c.at || got.Level != c.want {
 			t.Errorf("%s: level %d at %d, want %d at %d", name, got.Level, at, c.want, c.at)
 		}
 	}
-	if _, got := HighestNeed(5, 1, nil); got.Level != 0 {
+	if _, got := highestNeed(5, 1, nil); got.Level != 0 {
 		t.Errorf("without needs: %v", got)
 	}
-	HighestNeed(raftfsm.Level, 1, func(int) Need {
-		t.Error("it reads the list although the newest level is in use")
-		return Need{}
-	})
 }
 
 func TestLevelRisesOnlyForAnAcceptedChange(t *testing.T) {
-	accepted := func(level uint32, id string) Change { return needing(level, appending(id, "x")) }
-	unproposed := func(level uint32, err error) Change {
-		return needing(level, Change{Job: "job", Command: func(planner.StoredJob) (*raftfsm.Command, error) { return nil, err }})
+	unproposed := func(level uint32, err error) needy {
+		return needy{Change{Job: "job", Command: func(planner.StoredJob) (*raftfsm.Command, error) { return nil, err }}, level}
 	}
 	for name, c := range map[string]struct {
-		list             []Change
+		list             []needy
 		level            uint32
 		entries, changed uint64
 	}{
-		"the level in use is enough":    {[]Change{accepted(5, "a")}, 5, 1, 1},
-		"accepted":                      {[]Change{accepted(7, "a")}, 7, 2, 1},
-		"refused by the state machine":  {[]Change{refusedAt(7)}, 5, 0, 0},
-		"refused by the call's check":   {[]Change{unproposed(7, errTest)}, 5, 0, 0},
-		"nothing to do":                 {[]Change{unproposed(7, nil)}, 5, 0, 0},
-		"one step for two levels":       {[]Change{accepted(6, "a"), accepted(8, "b")}, 8, 2, 2},
-		"the highest need is refused":   {[]Change{refusedAt(8), accepted(6, "a")}, 6, 2, 1},
-		"the only need is refused":      {[]Change{accepted(0, "a"), refusedAt(8)}, 5, 1, 1},
-		"accepted after many refusals":  {append(slices.Repeat([]Change{refusedAt(7)}, BatchSize+1), accepted(7, "a")), 7, 2, 1},
-		"accepted before a refusal":     {[]Change{accepted(7, "a"), refusedAt(7)}, 7, 2, 1},
-		"accepted beside nothing to do": {[]Change{unproposed(7, nil), accepted(7, "a")}, 7, 2, 1},
+		"the level in use is enough":    {[]needy{accepted(inUse, "a")}, inUse, 1, 1},
+		"accepted":                      {[]needy{accepted(second, "a")}, second, 2, 1},
+		"refused by the state machine":  {[]needy{refusedAt(second)}, inUse, 0, 0},
+		"refused by the call's check":   {[]needy{unproposed(second, errTest)}, inUse, 0, 0},
+		"nothing to do":                 {[]needy{unproposed(second, nil)}, inUse, 0, 0},
+		"one step for two levels":       {[]needy{accepted(next, "a"), accepted(third, "b")}, third, 2, 2},
+		"the highest need is refused":   {[]needy{refusedAt(third), accepted(next, "a")}, next, 2, 1},
+		"the only need is refused":      {[]needy{accepted(0, "a"), refusedAt(third)}, inUse, 1, 1},
+		"accepted after many refusals":  {append(slices.Repeat([]needy{refusedAt(second)}, BatchSize+1), accepted(second, "a")), second, 2, 1},
+		"accepted before a refusal":     {[]needy{accepted(second, "a"), refusedAt(second)}, second, 2, 1},
+		"accepted beside nothing to do": {[]needy{unproposed(second, nil), accepted(second, "a")}, second, 2, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
-				all, outcomes := listOf(t, c.list...)
+			withLevels(t, third, func(t *testing.T, f *fixture) {
+				all, outcomes := needyList(t, c.list...)
 				entries := f.entriesOf(func() { must(t, f.Call("").CommitEach(f.ctx, all)) })
 				var changed uint64
 				for _, o := range outcomes {
@@ -92,9 +117,9 @@ func TestLevelRisesOnlyForAnAcceptedChange(t *testing.T) {
 }
 
 func TestErrorInARehearsalEndsTheCall(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
+	withLevels(t, third, func(t *testing.T, f *fixture) {
 		for _, refusals := range []int{1, BatchSize} { // the next change is rehearsed with the refused one, or after it
-			all, _ := listOf(t, append(slices.Repeat([]Change{refusedAt(7)}, refusals), needing(7, appending("a", "x")), needing(6, appending("b", "x")))...)
+			all, _ := needyList(t, append(slices.Repeat([]needy{refusedAt(second)}, refusals), accepted(second, "a"), accepted(next, "b"))...)
 			all.Done = func(_ int, o Outcome) error { return o.Err }
 			if got := f.entriesOf(func() { wantError(t, f.Call("").CommitEach(f.ctx, all), errs.ErrNotFound, false) }); got != 0 {
 				t.Errorf("%d entries after %d refusals", got, refusals)
@@ -104,10 +129,10 @@ func TestErrorInARehearsalEndsTheCall(t *testing.T) {
 }
 
 func TestStaleChangeIsRehearsedAgain(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
-		_, err := f.Call("").Commit(f.ctx, needing(7, f.overtaken("job", 2)))
+	withLevels(t, third, func(t *testing.T, f *fixture) {
+		_, err := f.callNeeding(second).Commit(f.ctx, f.overtaken("job", 2))
 		must(t, err)
-		if got := f.description("job"); got != "oox" || f.node.Level() != 7 {
+		if got := f.description("job"); got != "oox" || f.node.Level() != second {
 			t.Errorf("the job has %q at level %d", got, f.node.Level())
 		}
 	})
@@ -115,15 +140,15 @@ func TestStaleChangeIsRehearsedAgain(t *testing.T) {
 
 // A follower may lack the job that the change needs.
 func TestMemberCatchesUpBeforeARehearsal(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
+	withLevels(t, third, func(t *testing.T, f *fixture) {
 		f.Clustered = true
-		for level, want := range map[uint32]uint64{5: 0, 7: 1} {
+		for level, want := range map[uint32]uint64{inUse: 0, second: 1} {
 			var atCheck uint64
 			before := f.position()
-			_, err := f.Call("").Commit(f.ctx, needing(level, Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
+			_, err := f.callNeeding(level).Commit(f.ctx, Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
 				atCheck = f.position()
 				return nil, nil
-			}}))
+			}})
 			if err != nil || atCheck-before != want {
 				t.Errorf("for level %d, %d entries precede the check, want %d; %v", level, atCheck-before, want, err)
 			}
@@ -132,26 +157,28 @@ func TestMemberCatchesUpBeforeARehearsal(t *testing.T) {
 }
 
 func TestScopeThatKeepsTheLevelRefusesToRaiseIt(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
-		call := f.Call("")
+	withLevels(t, third, func(t *testing.T, f *fixture) {
+		call := f.callNeeding(inUse)
 		call.Scope.KeepLevel = true
-		must(t, call.RefuseIfLevelIsKept(Need{Level: 5}))
-		_, err := call.Commit(f.ctx, refusedAt(7))
+		_, err := call.Commit(f.ctx, appending("other", "x"))
+		must(t, err)
+		call.Needs.Level = second
+		_, err = call.Commit(f.ctx, refusedAt(second).Change)
 		wantError(t, err, errs.ErrNotFound, false)
-		_, err = call.Commit(f.ctx, needing(7, appending("job", "x")))
+		_, err = call.Commit(f.ctx, appending("job", "x"))
 		var refusal *bridge.LevelError
-		if !errors.As(err, &refusal) || *refusal != (bridge.LevelError{InUse: 5, Needed: 7, Cause: "Field"}) || f.node.Level() != 5 || f.job("job").Job != nil {
+		if !errors.As(err, &refusal) || *refusal != (bridge.LevelError{InUse: inUse, Needed: second, Cause: "Field"}) || f.node.Level() != inUse || f.job("job").Job != nil {
 			t.Errorf("%v at level %d", err, f.node.Level())
 		}
 	})
 }
 
 func TestOlderMemberPreventsALevel(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level6, func(t *testing.T, f *fixture) {
-		const problem = `chronos: invalid: Field needs feature level 7, and member "a" runs an older Chronos, which knows level 6`
-		tooNew := needing(7, appending("new", "x"))
-		commit := func(list ...Change) error {
-			all, _ := listOf(t, list...)
+	withLevels(t, next, func(t *testing.T, f *fixture) {
+		problem := fmt.Sprintf(`chronos: invalid: Field needs feature level %d, and member "a" runs an older Chronos, which knows level %d`, second, next)
+		tooNew := accepted(second, "new")
+		commit := func(list ...needy) error {
+			all, _ := needyList(t, list...)
 			return f.Call("").CommitEach(f.ctx, all)
 		}
 		before := f.position()
@@ -160,10 +187,9 @@ func TestOlderMemberPreventsALevel(t *testing.T) {
 			prefix string
 		}{
 			"one change":          {commit(tooNew), ""},
-			"a list":              {commit(needing(6, appending("old", "x")), tooNew), "job new: "},
-			"a list without jobs": {commit(Fixed(tooNew.Needs, emptyCommand()), Fixed(Need{}, emptyCommand())), ""},
-			"RaiseLevel":          {f.RaiseLevel(f.ctx, tooNew.Needs), ""},
-			"RaiseLevelSoon":      {f.RaiseLevelSoon(f.ctx, tooNew.Needs), ""},
+			"a list":              {commit(accepted(next, "old"), tooNew), "job new: "},
+			"a list without jobs": {commit(needy{Fixed(emptyCommand()), second}, needy{Fixed(emptyCommand()), 0}), ""},
+			"RaiseLevel":          {f.RaiseLevel(f.ctx, Need{Level: second, Field: "Field"}), ""},
 		} {
 			if !errors.Is(c.err, errs.ErrInvalid) || !strings.HasPrefix(c.err.Error(), c.prefix+problem) {
 				t.Errorf("%s: %v", name, c.err)
@@ -176,13 +202,12 @@ func TestOlderMemberPreventsALevel(t *testing.T) {
 }
 
 func TestRaiseOfALevelInUseCostsNoEntry(t *testing.T) {
-	withLevels(t, raftfsm.Level5, raftfsm.Level, func(t *testing.T, f *fixture) {
+	withLevels(t, third, func(t *testing.T, f *fixture) {
 		for i, c := range []struct {
-			raise func(context.Context, Need) error
 			level uint32
 			want  uint64
-		}{{f.RaiseLevel, 6, 1}, {f.RaiseLevel, 6, 0}, {f.RaiseLevelSoon, 7, 1}, {f.RaiseLevelSoon, 7, 0}} {
-			if got := f.entriesOf(func() { must(t, c.raise(f.ctx, Need{Level: c.level})) }); got != c.want || f.node.Level() != c.level {
+		}{{inUse, 0}, {next, 1}, {next, 0}} {
+			if got := f.entriesOf(func() { must(t, f.RaiseLevel(f.ctx, Need{Level: c.level})) }); got != c.want || f.node.Level() != c.level {
 				t.Errorf("call %d: level %d after %d entries", i, f.node.Level(), got)
 			}
 		}
@@ -190,8 +215,8 @@ func TestRaiseOfALevelInUseCostsNoEntry(t *testing.T) {
 }
 
 func TestCallWaitsUntilAMemberAnnouncesItsLevel(t *testing.T) {
-	withCluster(t, func(t *testing.T, f *fixture, network *pipenet.Network) {
-		need := Need{Level: 7, Field: "Field"}
+	withCluster(t, func(t *testing.T, f *fixture, _ *pipenet.Network) {
+		need := Need{Level: next, Field: "Field"}
 		timed := func(work func(context.Context, Need) error, limit time.Duration) (time.Duration, error) {
 			ctx, cancel := context.WithTimeout(f.ctx, limit)
 			defer cancel()
@@ -205,18 +230,25 @@ func TestCallWaitsUntilAMemberAnnouncesItsLevel(t *testing.T) {
 		if took, err := timed(f.AwaitMembers, time.Minute); took != LevelPatience || err == nil || !strings.Contains(err.Error(), `member "b" has not said yet`) {
 			t.Errorf("with a silent member: %v after %v", err, took)
 		}
-		must(t, f.CheckMembers(Need{Level: f.node.Level()})) // a level in use needs no announcement
+		must(t, f.checkMembers(Need{Level: f.node.Level()})) // a level in use needs no announcement
 
 		time.AfterFunc(time.Second, func() {
-			_, _ = f.Propose(f.ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: &raftfsm.Open{Node: "b", Incarnation: 1, Features: 7}}})
+			_, _ = f.Propose(f.ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: &raftfsm.Open{Node: "b", Incarnation: 1, Features: next}}})
 		})
 		if took, err := timed(f.AwaitMembers, time.Minute); took != time.Second || err != nil {
 			t.Errorf("with an announcement after a second: %v after %v", err, took)
 		}
-
-		network.Isolate("a")
-		if took, err := timed(f.RaiseLevelSoon, time.Minute); took != raiseSoonLimit || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("RaiseLevelSoon without a leader: %v after %v", err, took)
-		}
 	})
+}
+
+func TestNeedOfACallAddsToThoseOfItsChanges(t *testing.T) {
+	for own, want := range map[uint32]uint32{0: second, next: second, third: third} {
+		withLevels(t, third, func(t *testing.T, f *fixture) {
+			all, _ := needyList(t, accepted(own, "a"))
+			must(t, f.callNeeding(second).Part().CommitEach(f.ctx, all))
+			if got := f.node.Level(); got != want {
+				t.Errorf("a change that needs %d has raised the level to %d, want %d", own, got, want)
+			}
+		})
+	}
 }

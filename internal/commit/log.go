@@ -62,7 +62,7 @@ func (l *Log) Sync(ctx context.Context) error {
 // barrier commits an empty command, even after Close. If id is nil, it gets a random one.
 func (l *Log) barrier(ctx context.Context, id []byte) error {
 	cmd := &raftfsm.Command{Id: id, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
-	_, err := l.Call("").Commit(ctx, Fixed(Need{}, cmd))
+	_, err := l.Call("").Commit(ctx, Fixed(cmd))
 	return err
 }
 

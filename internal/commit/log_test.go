@@ -43,16 +43,15 @@ func newFixture(t *testing.T, node *raftfsm.Node) *fixture {
 
 // withLog runs a test on a single node that uses the newest feature level.
 func withLog(t *testing.T, test func(t *testing.T, f *fixture)) {
-	withLevels(t, raftfsm.Level, raftfsm.Level, test)
+	withLevels(t, raftfsm.Level, test)
 }
 
-// withLevels runs a test on a single node that uses one feature level, and knows another.
-func withLevels(t *testing.T, inUse, known uint32, test func(t *testing.T, f *fixture)) {
+// withLevels runs a test on a single node that uses the feature level of this release, and knows those up to another.
+func withLevels(t *testing.T, known uint32, test func(t *testing.T, f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		node, err := raftfsm.OpenNode(raftfsm.Config{ID: "a", InMemory: true, NoCompaction: true, MaxLevel: known})
 		must(t, err)
 		defer func() { must(t, node.Close()) }()
-		must(t, node.RaiseTo(t.Context(), inUse, "the test needs it"))
 		test(t, newFixture(t, node))
 	})
 }
@@ -67,7 +66,7 @@ func withCluster(t *testing.T, test func(t *testing.T, f *fixture, network *pipe
 		for i, p := range peers {
 			cluster := &raftfsm.Cluster{ID: "test", Listener: network.Listen(p.Addr), Dial: network.Dialer(p.Addr), Peers: peers}
 			opening.Go(func() {
-				nodes[i], failures[i] = raftfsm.OpenNode(raftfsm.Config{ID: p.ID, InMemory: true, NoCompaction: true, Cluster: cluster})
+				nodes[i], failures[i] = raftfsm.OpenNode(raftfsm.Config{ID: p.ID, InMemory: true, NoCompaction: true, MaxLevel: next, Cluster: cluster})
 				if failures[i] == nil {
 					t.Cleanup(func() { _ = nodes[i].Close() })
 				}
@@ -138,7 +137,6 @@ func listOf(t *testing.T, list ...Change) (Changes, map[int]Outcome) {
 	outcomes := map[int]Outcome{}
 	return Changes{
 		Count:   len(list),
-		Needs:   func(i int) Need { return list[i].Needs },
 		Job:     func(i int) string { return list[i].Job },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return list[i].Command(old) },
 		Done: func(i int, o Outcome) error {
@@ -225,7 +223,7 @@ func TestSealedLogReportsNoSuccess(t *testing.T) {
 		f.Seal()
 		_, err := f.Call("").Commit(f.ctx, appending("job", "x"))
 		wantError(t, err, errs.ErrClosed, true)
-		_, err = f.Call("").Commit(f.ctx, Fixed(Need{}, pause("unknown")))
+		_, err = f.Call("").Commit(f.ctx, Fixed(pause("unknown")))
 		wantError(t, err, errs.ErrNotFound, false)
 	})
 }
@@ -235,7 +233,7 @@ func TestClosedNodeGivesThePublicError(t *testing.T) {
 		must(t, f.node.Close())
 		_, err := f.Propose(f.ctx, emptyCommand())
 		wantError(t, err, errs.ErrClosed, false)
-		_, err = f.Call("").Commit(f.ctx, Fixed(Need{}, emptyCommand()))
+		_, err = f.Call("").Commit(f.ctx, Fixed(emptyCommand()))
 		wantError(t, err, errs.ErrClosed, false)
 		_, err = f.Call("").Commit(f.ctx, appending("job", "x"))
 		wantError(t, err, errs.ErrClosed, false)

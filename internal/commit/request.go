@@ -83,8 +83,7 @@ func (l *Log) effectOf(r *bridge.Request) (bridge.Effect, error) {
 			effect = max(effect, bridge.EffectBegun)
 		}
 	})
-	allNodesIdentify := l.CheckMembers(Need{Level: raftfsm.Level7}) == nil
-	if effect == bridge.EffectNone && (!isComplete || !allNodesIdentify) {
+	if effect == bridge.EffectNone && !isComplete {
 		return bridge.EffectUnknown, err
 	}
 	return effect, err

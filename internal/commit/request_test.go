@@ -26,7 +26,7 @@ func (f *fixture) copyOf(r bridge.Request) *Call {
 
 func (f *fixture) commit(c *Call, cmd *raftfsm.Command) Outcome {
 	f.t.Helper()
-	out, err := c.Commit(f.ctx, Fixed(Need{}, cmd))
+	out, err := c.Commit(f.ctx, Fixed(cmd))
 	must(f.t, err)
 	return out
 }
@@ -57,14 +57,16 @@ func TestWhichCommandsGetTheIDOfTheirRequest(t *testing.T) {
 
 // Only the first copy raises the level, so its rehearsal must not shift the IDs.
 func TestCopiesOfARequestTakeEffectOnce(t *testing.T) {
-	for _, inUse := range []uint32{raftfsm.Level5, raftfsm.Level7} {
-		t.Run(fmt.Sprint("at level ", inUse), func(t *testing.T) {
-			withLevels(t, inUse, raftfsm.Level, func(t *testing.T, f *fixture) {
+	for _, needed := range []uint32{inUse, next} {
+		t.Run(fmt.Sprint("needs level ", needed), func(t *testing.T) {
+			withLevels(t, next, func(t *testing.T, f *fixture) {
 				f.edit("job", "")
 				r := f.newRequest(1)
 				for n := 0; n < 4; n += 2 { // each copy makes its own keys
 					items := []*raftfsm.Command{delayedTrigger("job", n), delayedTrigger("job", n+1)}
-					must(t, f.copyOf(r).CommitEach(f.ctx, FixedAll(Need{Level: raftfsm.Level7}, items, func(i int, o Outcome) error {
+					call := f.copyOf(r)
+					call.Needs.Level = needed
+					must(t, call.CommitEach(f.ctx, FixedAll(items, func(i int, o Outcome) error {
 						if o.Res.Execution != item(i) {
 							t.Errorf("item %d is answered with %v", n+i, o.Res)
 						}
@@ -107,16 +109,6 @@ func TestEffectOfARequest(t *testing.T) {
 		}
 		if got := f.entriesOf(func() { must(t, f.Call("").MarkBegun(f.ctx)) }); got != 0 {
 			t.Errorf("the mark of a call without a request takes %d entries", got)
-		}
-	})
-}
-
-// Such a member may have served a copy under other IDs.
-func TestEffectIsUnknownWithAnOlderMember(t *testing.T) {
-	withLevels(t, raftfsm.Level6, raftfsm.Level6, func(t *testing.T, f *fixture) {
-		r := f.newRequest(1)
-		if got, err := f.Requests().EffectOf(&r); err != nil || got != bridge.EffectUnknown {
-			t.Errorf("the effect is %d; %v", got, err)
 		}
 	})
 }

@@ -114,6 +114,7 @@ func toPublic(err error) error {
 		{raftfsm.ErrForgotten, ErrConflict},
 		{raftfsm.ErrRemoved, ErrConflict},
 		{raftfsm.ErrLevel, ErrConflict},
+		{raftfsm.ErrOldMember, ErrConflict},
 		{raftfsm.ErrLeftBehind, ErrConflict},
 		{kinds.ErrNotCounted, ErrConflict},
 	} {

@@ -15,9 +15,8 @@ const correctionsPerFireMax = 500
 // missed runs: a fast clock has recorded them before they came. The commands are Fires that run nothing,
 // and leave the job due at nextDue.
 func (c *jobCorrector) correctMissedRecords(rewindTo, nextDue int64) (out []*raftfsm.Command) {
-	clusterCanCorrect := c.r.Applied().GetLevel() >= raftfsm.Level3
 	hasFutureRecords := c.st.LastDue > rewindTo
-	if !clusterCanCorrect || !hasFutureRecords {
+	if !hasFutureRecords {
 		return nil
 	}
 	corrections, err := c.recordCorrections(rewindTo)

@@ -8,13 +8,10 @@ import (
 )
 
 // rewindQueues moves the executions back that entered a queue while a clock ran ahead. Otherwise all later
-// ones would overtake them. State machines below feature level 5 cannot do that.
+// ones would overtake them.
 func (p *Planner) rewindQueues(ctx context.Context, setBack *clockSetBack) error {
 	var work []*raftfsm.Command
 	err := p.cfg.View(func(r *store.Reader) error {
-		if r.Applied().GetLevel() < raftfsm.Level5 {
-			return nil
-		}
 		return eachQueuedAfter(r, p.now()+clockSlack, func(w store.WaitingEntry) bool {
 			body := &raftfsm.RewindQueued{Job: w.Job, Execution: w.Exec, By: setBack.amount}
 			work = append(work, &raftfsm.Command{Body: &raftfsm.Command_RewindQueued{RewindQueued: body}})

@@ -108,30 +108,17 @@ func (c *jobCorrector) rewindFixedDelay(setBackBy int64) []*raftfsm.Command {
 	return nil
 }
 
-// moveTo returns the commands that give the job another next due time: normally one Fire that runs
-// nothing. Below feature level 4, a Fire cannot move a job with a fixed delay or without a due
-// time. Such a job is paused and resumed instead.
+// moveTo returns the commands that give the job another next due time: one Fire that runs nothing.
 func (c *jobCorrector) moveTo(next int64) []*raftfsm.Command {
-	if c.r.Applied().GetLevel() < raftfsm.Level4 && (c.st.NextDue == 0 || c.job.Definition.FixedDelay > 0) {
-		return c.moveByPause(next)
-	}
 	fire := emptyFire(c.id, c.job, c.st)
 	fire.NextDue = next
 	return []*raftfsm.Command{c.command(fire)}
 }
 
-// moveNote is the note of the pause during which a job is moved to another due time.
+// moveNote is the note of the pause during which formats 1 to 3 moved a job to another due time. A crash can have left one.
 const moveNote = "the clock was set back: the schedule goes on by the time that it shows now"
 
-// moveByPause gives the job the due time next by pausing and resuming it. That is for jobs that an
-// older state machine cannot move directly. If the planner stops between the two commands, the next
-// planner resumes the job. A pause that somebody asks for between them is lost.
-func (c *jobCorrector) moveByPause(next int64) []*raftfsm.Command {
-	pause := &raftfsm.Command{Now: c.now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: c.id}}}
-	return []*raftfsm.Command{pause, c.resumeAt(next)}
-}
-
-// plannerActor is the actor of the pause during which a job is moved.
+// plannerActor is the actor of the planner's own commands.
 const plannerActor = "chronos"
 
 // resumeAt returns the command that resumes the job with the due time next. The Base fields describe the job

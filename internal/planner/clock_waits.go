@@ -134,30 +134,14 @@ func (c *clock) takePassedDeadlines(now int64) (passed []store.DueEntry, searchA
 // deadline: 12:05, say, where a fast clock has stored 13:05.
 func (p *Planner) checkCorrectedDeadlines() (out []*raftfsm.Command) {
 	now := p.now()
-	acceptsEarlyExpiry := p.machineAcceptsEarlyExpiry()
 	passed, searchAgain := p.clock.takePassedDeadlines(now)
 	for _, stored := range passed {
-		commandTime := now
-		if !acceptsEarlyExpiry { // an older state machine needs a command that is dated after 13:05
-			commandTime = stored.At + 1
-		}
-		out = append(out, deadlinePassedCommand(stored, commandTime))
+		out = append(out, deadlinePassedCommand(stored, now))
 	}
 	if searchAgain { // executions from the time of the fast clock may have stored further wrong times
 		p.shortenWaitsIfLogIsAhead()
 	}
 	return out
-}
-
-// machineAcceptsEarlyExpiry reports whether the state machine lets a command end an execution before its
-// stored start deadline. It does from feature level 3 on. The planner needs that when a clock that ran ahead
-// has stored too late a deadline.
-func (p *Planner) machineAcceptsEarlyExpiry() (yes bool) {
-	err := p.cfg.View(func(r *store.Reader) error {
-		yes = r.Applied().GetLevel() >= raftfsm.Level3
-		return nil
-	})
-	return yes && err == nil
 }
 
 // deadlinePassedCommand returns the command that ends an execution which has not started by its deadline.

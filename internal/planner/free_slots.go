@@ -30,7 +30,7 @@ type slotCheck struct {
 
 // observe notes whether a batch may have left executions without a node that can run them.
 func (c *slotCheck) observe(eff *raftfsm.Effects) {
-	if len(eff.Opened)+len(eff.Expired) > 0 || eff.Raised || replacesState(eff) {
+	if len(eff.Opened)+len(eff.Expired) > 0 || replacesState(eff) {
 		c.ask(true, nil)
 		return
 	}
@@ -95,9 +95,6 @@ func (p *Planner) freeSlots(ctx context.Context) {
 func (p *Planner) freeSlotsOf(ctx context.Context, all bool, jobs []string) error {
 	var work []*raftfsm.Command
 	err := p.cfg.View(func(r *store.Reader) error {
-		if r.Applied().GetLevel() < raftfsm.Level5 {
-			return nil
-		}
 		sessions := map[string]*store.Session{}
 		err := r.Sessions(func(node string, s *store.Session) (bool, error) {
 			sessions[node] = s

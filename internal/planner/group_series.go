@@ -201,7 +201,7 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	times := dueTimesIn(r, schedules)
 	def := definitionOf(t, s.policies)
 	var due DueAfterPut
-	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsHoliday(s.pause, times.Level() >= raftfsm.Level9) // their repair runs them
+	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsHoliday(s.pause, true) // their repair runs them
 	if s.Paused() && s.Record.GetFirstSkipped() != 0 && !skipsAreOwed && times.IsMove(s.ID(), def, old) {
 		due, edit.FirstSkipped, err = s.moveDuringPause(times, old, t, now)
 	} else {

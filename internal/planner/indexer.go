@@ -20,7 +20,7 @@ func newIndexer(cfg Config) *indexer { return &indexer{cfg: cfg, wake: make(chan
 
 // observe wakes the indexer if a batch may have left the state without an index.
 func (x *indexer) observe(eff *raftfsm.Effects) {
-	if eff.Raised || replacesState(eff) {
+	if replacesState(eff) {
 		select {
 		case x.wake <- struct{}{}:
 		default:
@@ -61,13 +61,11 @@ func (x *indexer) step(ctx context.Context) (extended bool, err error) {
 	return err == nil && results[0].Changed, err
 }
 
-// isComplete reports whether all indexes that the feature level has are complete.
+// isComplete reports whether all indexes are complete.
 func (x *indexer) isComplete() (complete bool, err error) {
 	err = x.cfg.View(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
-		level := r.Applied().GetLevel()
-		complete = index.GetComplete() || level < raftfsm.Level5
-		if err != nil || !complete || level < raftfsm.Level6 {
+		if err != nil || !index.GetComplete() {
 			return err
 		}
 		kinds, err := r.Kinds()

@@ -15,7 +15,7 @@ func (j *janitor) dropResultsCommands(r *store.Reader, id string, job *store.Job
 	cutoff := retentionCutoff(job, effectiveLimit(def.GetKeepAge(), int64(j.cfg.ChosenRetention.Age)), now)
 	maxRecords := effectiveLimit(def.GetKeepCount(), j.cfg.ChosenRetention.Count)
 	mayKeepResults := st.Owed > 0 && (def.GetFollow() != nil || st.KeptResultBytes > 0)
-	if !mayKeepResults || (cutoff == 0 && maxRecords == 0) || r.Applied().GetLevel() < raftfsm.Level9 {
+	if !mayKeepResults || (cutoff == 0 && maxRecords == 0) {
 		return nil, nil
 	}
 	keys, err := keysOfKeptResults(r, id, st)

@@ -68,9 +68,6 @@ func (p *Planner) readyCommand(r *store.Reader, e task, t present) *raftfsm.Read
 	}
 	def := stored.Job.Definition
 	ready.Missed = p.whyNotMadeUp(id, def, x.Due, t.now)
-	if r.Applied().GetLevel() < raftfsm.Level5 {
-		ready.Missed = store.Reason_REASON_NONE
-	}
 	if at := t.makeUpAt(def, x.Due, e.At, stored.Due()); ready.Missed == store.Reason_REASON_NONE && at > t.now {
 		p.agenda.revisitAt(e, at)
 		return nil

@@ -38,12 +38,12 @@ func expiresByIndex(job *store.Job, st *store.Schedule) bool {
 }
 
 // pruneExpired removes the records that have passed the default age since the last round, and
-// news.oldSuccesses. It needs a default age, feature level 6 and a complete query index. Without them, it
+// news.oldSuccesses. It needs a default age and a complete query index. Without them, it
 // removes nothing and reports false.
 func (j *janitor) pruneExpired(ctx context.Context, news *news) (byIndex bool, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
-		byIndex = j.cfg.Retention.Age > 0 && r.Applied().GetLevel() >= raftfsm.Level6 && index.GetComplete()
+		byIndex = j.cfg.Retention.Age > 0 && index.GetComplete()
 		return err
 	})
 	if news.stateReplaced {

@@ -28,7 +28,7 @@ type history struct {
 	pruned   []string // the jobs that got a Prune
 }
 
-func newHistory(t *testing.T, level uint32) *history {
+func newHistory(t *testing.T) *history {
 	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +39,7 @@ func newHistory(t *testing.T, level uint32) *history {
 	h.janitor = newJanitor(cfg, func() time.Duration { return map[bool]time.Duration{true: time.Second}[h.isBehind()] })
 	h.setRunning(true)
 	h.write(func(tx *store.Tx) error {
-		tx.Applied().Level = level
+		tx.Applied().Level = raftfsm.Level
 		_, err := tx.ExtendQueryIndex(1, 1, nil)
 		return err
 	})
@@ -96,7 +96,7 @@ func (h *history) round(want ...string) {
 }
 
 func TestExpiredRecordsAreNamedOnce(t *testing.T) {
-	h := newHistory(t, raftfsm.Level6)
+	h := newHistory(t)
 	h.add("old", 2*time.Hour, nil)
 	h.add("at the limit", 59*time.Minute, nil)
 	h.add("newest success", 2*time.Hour, func(_ *store.Job, st *store.Schedule, exec string) { st.NewestSuccesses = []string{exec} })
@@ -123,7 +123,7 @@ func TestExpiredRecordsAreNamedOnce(t *testing.T) {
 
 // During a restore, the state machine refuses the command. It is not repeated.
 func TestRefusedNamesAreNotRepeated(t *testing.T) {
-	h := newHistory(t, raftfsm.Level6)
+	h := newHistory(t)
 	h.add("old", 2*time.Hour, nil)
 	h.cfg.Propose = func(ctx context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
 		if _, err := h.propose(ctx, cmds); err != nil || h.commands > 1 {
@@ -136,7 +136,7 @@ func TestRefusedNamesAreNotRepeated(t *testing.T) {
 
 // With a very short age, an end may be committed after the round in which it has expired.
 func TestLateEndIsNamed(t *testing.T) {
-	h := newHistory(t, raftfsm.Level6)
+	h := newHistory(t)
 	h.cfg.Retention.Age = time.Second
 	h.round()
 	h.add("late", 10*time.Second, nil)
@@ -144,7 +144,7 @@ func TestLateEndIsNamed(t *testing.T) {
 }
 
 func TestOneCommandNamesHundreds(t *testing.T) {
-	h := newHistory(t, raftfsm.Level6)
+	h := newHistory(t)
 	var jobs []string
 	for i := range expiredPerCommand + 1 {
 		jobs = append(jobs, fmt.Sprintf("%04d", i))
@@ -164,15 +164,13 @@ func TestOneCommandNamesHundreds(t *testing.T) {
 // A job in which something has ended is searched for old records only if the query index does not serve it.
 func TestPruneWhereTheIndexDoesNotServe(t *testing.T) {
 	for name, c := range map[string]struct {
-		level         uint32
 		withoutIndex  bool
 		named, pruned []string
 	}{
-		"level 6":  {raftfsm.Level6, false, []string{"default"}, []string{"long", "own"}},
-		"level 5":  {raftfsm.Level5, false, nil, []string{"default", "long", "own"}},
-		"no index": {raftfsm.Level6, true, nil, []string{"default", "long", "own"}},
+		"an index": {false, []string{"default"}, []string{"long", "own"}},
+		"no index": {true, nil, []string{"default", "long", "own"}},
 	} {
-		h := newHistory(t, c.level)
+		h := newHistory(t)
 		if c.withoutIndex {
 			h.write((*store.Tx).RestartQueryIndex)
 		}
@@ -194,7 +192,7 @@ func TestPruneWhereTheIndexDoesNotServe(t *testing.T) {
 
 // Without a default age, nothing has expired.
 func TestNoAgeNamesNothing(t *testing.T) {
-	h := newHistory(t, raftfsm.Level6)
+	h := newHistory(t)
 	h.cfg.Retention.Age = 0
 	h.add("old", 2*time.Hour, nil)
 	h.round()
@@ -204,7 +202,7 @@ func TestNoAgeNamesNothing(t *testing.T) {
 func TestRetentionGivesWay(t *testing.T) {
 	for crowd, want := range map[time.Duration]time.Duration{time.Minute: time.Minute, 24 * time.Hour: giveWayMax} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHistory(t, raftfsm.Level6)
+			h := newHistory(t)
 			h.add("a", 2*time.Hour, nil)
 			began, calls := time.Now(), 0
 			h.isBehind = func() bool { calls++; return calls > 1 && time.Since(began) < crowd }

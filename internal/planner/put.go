@@ -56,7 +56,7 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return DueAfterPut{}, err
 	}
 	out, err := d.dueAfterEdit(job, def, sched, old, now)
-	if err == nil && d.Level() >= raftfsm.Level9 {
+	if err == nil {
 		out.LeftOut = d.leftOutByEdit(job, def, sched, old, out.Next, now)
 	}
 	return out, err
@@ -70,16 +70,17 @@ func (d *DueTimes) dueAfterEdit(job string, def *store.Definition, sched *schedu
 			return DueAfterPut{}, err
 		}
 	}
-	reasonIfMissed := store.Reason_REASON_EDIT
-	if why := d.whyMissedAreDropped(def, old, now); why != store.Reason_REASON_NONE {
-		reasonIfMissed = why // a limit forbids further late runs
-	} else if d.IsMove(job, def, old) {
-		return d.dueAfterMove(job, sched, old, now)
-	} else if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
-		return out, nil
+	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
+	if mayRun := !hasMissed || !maxRunsUsedUp(def, old.State); mayRun {
+		if d.IsMove(job, def, old) {
+			return d.dueAfterMove(job, sched, old, now)
+		}
+		if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
+			return out, nil
+		}
 	}
-	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
-	if start, ok := justStarted(sched, now); ok && !sameSchedule && !maxRunsUsedUp(def, old.State) && d.Level() >= raftfsm.Level8 {
+	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, store.Reason_REASON_EDIT)}
+	if start, ok := justStarted(sched, now); ok && !sameSchedule && !maxRunsUsedUp(def, old.State) {
 		switch d.stageOf(job, old, start, now) {
 		case awaitsStart: // the new start takes the place of the old one
 			return DueAfterPut{Next: start}, nil
@@ -161,41 +162,9 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyMissedAreDropped returns the reason to record if an edit has to drop a job's missed due times,
-// REASON_NONE if they may still run. def is the new definition, and old the job before the edit.
-func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old StoredJob, now time.Time) store.Reason {
-	st := old.State
-	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
-	if !hasMissed {
-		return store.Reason_REASON_NONE
-	}
-	if maxRunsUsedUp(def, st) {
-		return store.Reason_REASON_EDIT // MaxRuns has no reason of its own
-	}
-	// Below feature level 3, an edit resets the count of late runs. In the middle of a catch-up, the job
-	// could then exceed the limit of its misfire policy. So that limit is applied here.
-	lateRunsSoFar := st.CaughtUp
-	if st.CatchingUp && lateRunsSoFar > 0 && d.Level() < raftfsm.Level3 {
-		return whyNoMoreLateRuns(def, int64(lateRunsSoFar))
-	}
-	return store.Reason_REASON_NONE
-}
-
 // maxRunsUsedUp reports whether a job has a limit on its runs, and has reached it.
 func maxRunsUsedUp(def *store.Definition, st *store.Schedule) bool {
 	return def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns)
-}
-
-// whyNoMoreLateRuns is for a job that has already run lateRuns missed due times, at least one. If its
-// misfire policy allows no more, it returns the reason to record for the rest, otherwise REASON_NONE.
-func whyNoMoreLateRuns(def *store.Definition, lateRuns int64) store.Reason {
-	switch {
-	case def.Misfire == store.Misfire_MISFIRE_EARLIEST: // allows only one
-		return store.Reason_REASON_CATCH_UP
-	case def.Misfire == store.Misfire_MISFIRE_ALL && lateRuns >= def.CatchUpMax:
-		return store.Reason_REASON_CATCH_UP_MAX
-	}
-	return store.Reason_REASON_NONE
 }
 
 // carryOverDueTime keeps what an edited job would lose if its new schedule, sched, simply began now: a
@@ -225,7 +194,7 @@ func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *sc
 // counts from now, unless a shorter one would then postpone the run.
 func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJob, now time.Time) (DueAfterPut, bool) {
 	delayEnds := old.Due()
-	if _, soon := old.StartsSoon(def, now); soon {
+	if old.startsSoon(def, now) {
 		delayEnds = old.State.LastDue // the coming run is already committed; the edit replaces it
 	}
 	oldDelay := old.Job.Definition.FixedDelay
@@ -238,16 +207,14 @@ func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJ
 	return DueAfterPut{Next: next.UnixNano()}, ok
 }
 
-// StartsSoon reports whether a job with a fixed delay between runs is about to start a run, and its edited
+// startsSoon reports whether a job with a fixed delay between runs is about to start a run, and its edited
 // definition, newDef, has the same delay. A run is about to start if it is already committed to the log,
-// but not due yet. untilDue is the time that is left.
-func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (untilDue time.Duration, soon bool) {
-	newestRunDue := stored.State.LastDue
-	untilDue = time.Duration(newestRunDue - now.UnixNano())
+// but not due yet.
+func (stored StoredJob) startsSoon(newDef *store.Definition, now time.Time) bool {
 	keepsFixedDelay := newDef.FixedDelay > 0 && stored.Job.GetDefinition().GetFixedDelay() == newDef.FixedDelay
 	// The delay counts from the end of a run, so the next due time is unknown (0) while a run is active.
 	hasCommittedRun := stored.State.Active > 0 && stored.Due() == 0
-	return untilDue, keepsFixedDelay && hasCommittedRun && untilDue > 0
+	return keepsFixedDelay && hasCommittedRun && stored.State.LastDue > now.UnixNano()
 }
 
 // keepMissedInBothSchedules finds the next due time of a job whose schedule is changed while the job is

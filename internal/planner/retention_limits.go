@@ -36,7 +36,7 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 		return nil, err
 	}
 	canForgetJob := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff // deleted long ago, and no record is left
-	needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(r, st, maxAge, maxRecords)
+	needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, maxRecords)
 	if !needed {
 		return nil, nil
 	}
@@ -64,11 +64,9 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
-func hasTooManyRecords(r *store.Reader, st *store.Schedule, maxAge int64, maxCount uint64) bool {
+func hasTooManyRecords(st *store.Schedule, maxCount uint64) bool {
 	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups+st.Owed) // Rows counts all records; min prevents an underflow
-	if st.EndedKeyedTriggers > 0 && raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0) {
-		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
-	}
+	ended -= min(ended, st.EndedKeyedTriggers)                                     // triggers with an idempotency key are removed by age only
 	slack := max(maxCount/slackShare, slackMin)
 	return maxCount > 0 && ended > maxCount+slack
 }
@@ -136,8 +134,6 @@ func hasRemovableVersion(r *store.Reader, id string, job *store.Job, st *store.S
 	switch {
 	case keep == 0 || job.Deleted || job.Version <= keep:
 		return false, nil
-	case r.Applied().GetLevel() < raftfsm.Level4: // older members cannot remove versions
-		return false, nil
 	case raftfsm.TooBusyForVersions(st): // too many unfinished executions to check which versions they use
 		return false, nil
 	}
@@ -194,7 +190,6 @@ const skippedMax = 1_000
 // command is needed. It also asks for one if the search has to skip very many records: a Prune moves the
 // start of the search (PruneFrom) past them.
 func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (needed bool, err error) {
-	pruneMovesStart := r.Applied().GetLevel() >= raftfsm.Level4
 	skipped := 0
 	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (more bool, _ error) {
 		switch {
@@ -202,7 +197,7 @@ func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt 
 			return true, nil
 		case x.Status == store.Status_STATUS_PENDING, x.KeptForGroup, x.InEndedTriggers: // it stays, or is left to hasOldTrigger
 			skipped++
-			needed = skipped == skippedMax && pruneMovesStart
+			needed = skipped == skippedMax
 			return !needed, nil
 		}
 		needed = x.EndedAt < cutoff

@@ -8,10 +8,12 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 func newHistoryWithNotes(t *testing.T) *history {
-	h := newHistory(t, raftfsm.Level5)
+	h := newHistory(t)
+	h.write((*store.Tx).RestartQueryIndex)
 	notes := &duties.Notebook{}
 	h.cfg.Notes = func() *duties.Notebook { return notes }
 	return h

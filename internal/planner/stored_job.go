@@ -75,7 +75,6 @@ func (stored StoredJob) withScheduleOfMissed(sched *schedule.Schedule) StoredJob
 type DueTimes struct {
 	View      func(func(*store.Reader) error) error
 	Schedules *schedule.Cache
-	Level     func() uint32 // feature level in use
 	// HadJob reports whether this node has had a job in its code all along. Only AfterReturn calls it.
 	HadJob func(job string) bool
 }
@@ -84,7 +83,6 @@ type DueTimes struct {
 func dueTimesIn(r *store.Reader, schedules *schedule.Cache) *DueTimes {
 	return &DueTimes{
 		View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: schedules,
-		Level: func() uint32 { return r.Applied().GetLevel() },
 	}
 }
 

@@ -122,13 +122,3 @@ func zonedIntervalHint(s Spec) string {
 	}
 	return "leave it out"
 }
-
-// NeedsLevel3 reports whether a schedule uses what programs before feature level 3 cannot read.
-func NeedsLevel3(specs []Spec) bool {
-	for _, s := range specs {
-		if s.Cycle != (Cycle{}) || s.BusinessDay != 0 || s.Window != "" || s.Short != ShortSkip || s.FirstDay != "" || s.LastDay != "" {
-			return true
-		}
-	}
-	return false
-}

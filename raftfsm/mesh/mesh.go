@@ -269,14 +269,10 @@ func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, erro
 	if addr == "" {
 		return nil, fmt.Errorf("%w: node %q", ErrUnknown, node)
 	}
-	if m.identity() == "" {
-		return m.dialAs(ctx, kind, node, addr)
+	if m.identity() != "" {
+		kind = kind.identified()
 	}
-	conn, err := m.dialAs(ctx, kind.identified(), node, addr)
-	if errors.Is(err, ErrUnknownKind) { // an older release, which must get far enough to learn that it is too old
-		return m.dialAs(ctx, kind, node, addr)
-	}
-	return conn, err
+	return m.dialAs(ctx, kind, node, addr)
 }
 
 // dialAs connects to a node with a hello of one kind.

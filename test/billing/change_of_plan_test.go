@@ -7,7 +7,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // payFirstBill stores a schedule that is due at 01:00, and returns just after 01:30.
@@ -84,17 +83,6 @@ func TestChangeOfPlanDuringAHoliday(t *testing.T) {
 		s.wantOwed("")
 		s.must(s.Redrive(s.Ctx, s.Ledger("job")[1].ID))
 		s.wantRuns("01:30")
-	})
-}
-
-func TestChangeOfPlanBesideAnOlderRelease(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
-	forJobAndGroup(t, oneBill, rig.Succeed, func(s shop) {
-		s.payFirstBill(hourly)
-		s.schedule(dailyFromNow(), "")
-		if len(s.Ledger("job")) != 1 {
-			s.T.Errorf("an older node would not write %q", s.LedgerText("job"))
-		}
 	})
 }
 

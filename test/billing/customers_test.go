@@ -14,7 +14,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestPreviousSuccessIsNeverAnothers(t *testing.T) {
@@ -351,44 +350,6 @@ func TestEditReachesARunOfTheFormerSchedule(t *testing.T) {
 		s.reconnect("c")
 		s.AdvanceTo("01:35:00")
 		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: wrong1: b1: b1:"))
-	})
-}
-
-// The node must not wait for a rule that the state machine does not follow yet.
-func TestRetryOfTheFormerScheduleBesideAnOlderRelease(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
-	var calls cursorLog
-	sync := func(ctx context.Context, x chronos.Execution) error {
-		calls.note(ctx, x)
-		if x.Due.Hour() == 1 {
-			return nil
-		}
-		return chronos.RetryAfter(10*time.Minute, rig.ErrBoom)
-	}
-	inShop(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 2}}, sync, func(s shop) {
-		s.of("ada").schedule(hourly, "a")
-		s.AdvanceTo("02:05:00")
-		s.reconnect("b")
-		s.AdvanceTo("02:30:00")
-		rig.WantSame(s.T, "calls", []string(calls), strings.Fields("a1: a2:a1 b2:a1"))
-	})
-}
-
-func TestItemOfANewScheduleBesideAnOlderRelease(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
-	sync := func(ctx context.Context, _ chronos.Execution) error {
-		if last, ok := chronos.PreviousSuccess(ctx); ok {
-			t.Errorf("it continues from %s", last.ID)
-		}
-		return nil
-	}
-	inShop(t, chronos.Job{}, sync, func(s shop) {
-		for _, account := range []string{"old", "new"} {
-			s.of("ada").schedule(hourly, account)
-			s.MustTrigger("job", syncNow)
-			s.wantRuns("00:00 " + account)
-			s.Must(s.Unschedule(s.Ctx, "job", "ada"))
-		}
 	})
 }
 

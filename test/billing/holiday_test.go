@@ -8,7 +8,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // restUntil has an actor pause the group "ada", and resumes it at a time as in rig.At.
@@ -80,7 +79,7 @@ func TestHolidayAfterAPauseByFailure(t *testing.T) {
 
 func TestHolidayAcrossAnUpgrade(t *testing.T) {
 	rig.PassesDays(t)
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level8 })
+	upgrade := rig.StoreOldFormat(t, 8)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		s := shop{Node: r}
 		s.MustPut(billing)
@@ -90,10 +89,10 @@ func TestHolidayAcrossAnUpgrade(t *testing.T) {
 		s.AdvanceTo("01:30:00")
 		s.wantOwed("1 due time")
 
-		rig.AdjustRaft(s.T, func(c *raftfsm.Config) { c.MaxLevel = 0 })
+		upgrade()
 		s.StopFor(day)
 		s.Start()
-		pass(8 * day) // the level rises
+		pass(8 * day)
 		s.StopFor(30 * day)
 		s.Start()
 		s.wantRuns("")

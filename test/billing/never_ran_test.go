@@ -12,7 +12,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var billing = chronos.Job{Misfire: chronos.MisfireAll}
@@ -395,10 +394,10 @@ func TestManySmallBackfillsSettleARange(t *testing.T) {
 	})
 }
 
-func TestBillsThatAnOlderReleaseHasSkipped(t *testing.T) {
+func TestBillsSkippedInFormat7(t *testing.T) {
 	t.Parallel()
 	rig.PassesDays(t)
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level7 })
+	upgrade := rig.StoreOldFormat(t, 7)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		s := shop{Node: r}
 		s.MustPut(billing)
@@ -408,12 +407,8 @@ func TestBillsThatAnOlderReleaseHasSkipped(t *testing.T) {
 		}
 		s.Must(s.PauseGroup(s.Ctx, "job", "bob", "holiday"))
 		s.pauseUntil("02:30:00")
-		s.StopFor(time.Second)
-		if _, err := s.RedriveAll(s.Ctx, neverRan); !errors.Is(err, chronos.ErrInvalid) {
-			s.T.Errorf("beside an older release: %v", err)
-		}
 
-		rig.AdjustRaft(s.T, func(c *raftfsm.Config) { c.MaxLevel = 0 })
+		upgrade()
 		s.StopFor(time.Second)
 		s.MustHandle(rig.Succeed)
 		s.Start()

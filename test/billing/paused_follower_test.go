@@ -12,7 +12,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // With results of this size, a record takes two, and 8 MiB are reached with keptAtMost.
@@ -157,25 +156,12 @@ func TestResultsOutlastTheDefaultAge(t *testing.T) {
 }
 
 func TestDismissalDoesNotCoverLaterResults(t *testing.T) {
-	for _, level := range []uint32{raftfsm.Level7, raftfsm.Level} {
-		rig.PlayOlder(t, level, "a")
-		withPausedFollower(t, chronos.Retention{}, chronos.Retention{}, func(s shop) {
-			for range 2 {
-				s.produce(1, 1, time.Second)
-				if n, err := s.DismissAll(s.Ctx, neverRan); n != 1 || err != nil {
-					s.T.Errorf("level %d: DismissAll = %d, %v", level, n, err)
-				}
+	withPausedFollower(t, chronos.Retention{}, chronos.Retention{}, func(s shop) {
+		for range 2 {
+			s.produce(1, 1, time.Second)
+			if n, err := s.DismissAll(s.Ctx, neverRan); n != 1 || err != nil {
+				s.T.Errorf("DismissAll = %d, %v", n, err)
 			}
-		})
-	}
-}
-
-// An older member would stop at the command that drops them.
-func TestResultsStayBesideAnOlderRelease(t *testing.T) {
-	rig.PlayOlder(t, raftfsm.Level8, "a")
-	withPausedFollower(t, chronos.Retention{Age: time.Minute}, chronos.Retention{}, func(s shop) {
-		s.produce(2, 1, time.Second)
-		pass(3 * time.Minute)
-		s.wantKept(2, 2)
+		}
 	})
 }

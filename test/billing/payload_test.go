@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var (
@@ -199,9 +198,9 @@ func TestFailureOfARemovedJobShowsItsPayload(t *testing.T) {
 	})
 }
 
-func TestCorrectedPayloadReachesAFailureOfAnOlderRelease(t *testing.T) {
+func TestCorrectedPayloadReachesAFailureOfFormat8(t *testing.T) {
 	rig.PassesDays(t)
-	upgrade := rig.PlayOlder(t, raftfsm.Level8, "a")
+	upgrade := rig.StoreOldFormat(t, 8)
 	rig.OnDisk(t, chronos.Options{Node: "a"}, func(r *rig.Node) {
 		s := shop{Node: r, group: "ada"}
 		handler := attemptsThat("fail give-up")
@@ -212,9 +211,9 @@ func TestCorrectedPayloadReachesAFailureOfAnOlderRelease(t *testing.T) {
 		s.AdvanceTo("01:07:00")
 		s.schedule(atOne, "right")
 		s.AdvanceTo("01:30:00")
-		s.wantRuns("01:00 wrong, 01:00 wrong") // an older member would not replace the copy
+		s.wantRuns("01:00 wrong, 01:00 wrong") // format 8 does not replace the copy
 
-		upgrade("a")
+		upgrade()
 		s.StopFor(time.Second)
 		s.MustHandle(handler)
 		s.Start()

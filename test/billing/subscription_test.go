@@ -6,7 +6,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // dailyFromNow returns a schedule whose start has just passed, as it has on a real clock.
@@ -120,15 +119,5 @@ func TestDebounceHasItsOwnDeadline(t *testing.T) {
 		debounce("fresh")
 		s.pauseUntil("01:01:00")
 		s.wantRuns("00:00 fresh")
-	})
-}
-
-// An older leader would take a start before the edit for a due time of the former schedule.
-func TestEditDoesNotBeginNowBesideAnOlderRelease(t *testing.T) {
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level7 })
-	inShop(t, billing, rig.Succeed, func(s shop) {
-		pass(time.Minute)
-		s.schedule(dailyFromNow(), "")
-		s.wantRuns("")
 	})
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // Items that are queued before, while and after a clock runs ahead keep their order, and none waits for the
@@ -52,25 +51,6 @@ func TestClockAheadWhileQueued(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Without the command that moves them, the items lose their places, but they do not block the queue.
-func TestClockAheadWhileQueuedBelowLevel5(t *testing.T) {
-	atLevel(t, raftfsm.Level4)
-	withClock(t, func(r *wrongClock) {
-		r.MustHandle(rig.Busy(time.Minute))
-		r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapQueue})
-		r.Start()
-		for _, ahead := range []time.Duration{0, 2 * time.Hour, 2 * time.Hour, 0} {
-			r.Set(ahead)
-			r.MustTrigger("job", chronos.TriggerRequest{})
-			time.Sleep(10 * time.Second)
-		}
-		r.AdvanceTo("00:04:00")
-		if len(r.Calls()) != 4 {
-			t.Errorf("starts: %s", r.StartText())
-		}
-	})
 }
 
 func TestClockAheadQueuesAReminderTooEarly(t *testing.T) {

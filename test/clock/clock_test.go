@@ -3,7 +3,6 @@ package clock
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // wrongClock is a rig whose wall clock the test sets forward and back. Due times are by
@@ -61,70 +59,38 @@ func withClock(t *testing.T, test func(r *wrongClock)) {
 	rig.OnDisk(t, opts, func(r *rig.Node) { test(&wrongClock{r, clock, log}) })
 }
 
-// atLevel has schedulers use a feature level from the start on, or soon after.
-func atLevel(t *testing.T, level uint32) {
-	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
-		cfg.MaxLevel, cfg.RollbackPeriod = level, time.Minute
-	})
-}
-
-// onBothPaths is withClock at the levels below and from which one command moves a job that has
-// no next due time.
-func onBothPaths(t *testing.T, test func(r *wrongClock)) {
-	for _, level := range []uint32{raftfsm.Level3, raftfsm.Level4} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			atLevel(t, level)
-			withClock(t, test)
-		})
-	}
-}
-
 const setBack = "the clock had run ahead and was set back"
 
 // An hourly job, and a clock that jumps ahead by three hours. In the end each due time has
-// one record; below level 3 the one of what was missed stays, too.
+// one record.
 func TestClockAheadForTenMinutes(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[uint32][]string{
-		raftfsm.Level2: {
-			"02:09:00 succeeded", "backfill 03:09:00 succeeded", "03:09:00-04:09:00 x2 missed(catch_up)",
-			"04:09:00 succeeded", "05:09:00 succeeded", "06:09:00 succeeded", "07:09:00 succeeded",
-		},
-		raftfsm.Level3: {
-			"02:09:00 succeeded", "03:09:00 succeeded", "04:09:00 succeeded", "05:09:00 succeeded", "06:09:00 succeeded", "07:09:00 succeeded",
-		},
-	} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			atLevel(t, level)
-			withClock(t, func(r *wrongClock) {
-				r.AdvanceTo("02:00:00") // the level is in use
-				r.MustHandle(rig.Succeed)
-				r.MustPut(chronos.Job{Schedule: chronos.Cron("9 * * * *")})
-				r.Start()
-				r.AdvanceTo("02:10:00")
-				r.Set(3 * time.Hour)
-				r.AdvanceTo("02:20:00")
-				r.WantLedger("02:09:00 succeeded", "03:09:00-04:09:00 x2 missed(catch_up)", "05:09:00 succeeded")
-				r.Set(0)
-				r.AdvanceTo("02:21:00")
-				if due := r.MustGet("job").State.NextDue; !due.Equal(rig.At("03:09:00")) {
-					t.Errorf("next due %v", due)
-				}
-				r.AdvanceTo("08:00:00")
-				r.WantStarts("02:09:00 02:10:00.250 03:09:00 04:09:00 06:09:00 07:09:00")
-				r.WantLedger(want...)
-				if n := r.log.count(setBack); n != 1 {
-					t.Errorf("logged %d times:\n%s", n, r.log)
-				}
-			})
-		})
-	}
+	withClock(t, func(r *wrongClock) {
+		r.AdvanceTo("02:00:00")
+		r.MustHandle(rig.Succeed)
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("9 * * * *")})
+		r.Start()
+		r.AdvanceTo("02:10:00")
+		r.Set(3 * time.Hour)
+		r.AdvanceTo("02:20:00")
+		r.WantLedger("02:09:00 succeeded", "03:09:00-04:09:00 x2 missed(catch_up)", "05:09:00 succeeded")
+		r.Set(0)
+		r.AdvanceTo("02:21:00")
+		if due := r.MustGet("job").State.NextDue; !due.Equal(rig.At("03:09:00")) {
+			t.Errorf("next due %v", due)
+		}
+		r.AdvanceTo("08:00:00")
+		r.WantStarts("02:09:00 02:10:00.250 03:09:00 04:09:00 06:09:00 07:09:00")
+		r.WantLedger("02:09:00 succeeded", "03:09:00 succeeded", "04:09:00 succeeded", "05:09:00 succeeded", "06:09:00 succeeded", "07:09:00 succeeded")
+		if n := r.log.count(setBack); n != 1 {
+			t.Errorf("logged %d times:\n%s", n, r.log)
+		}
+	})
 }
 
 // The part of a record that was missed while the clock was ahead, and has passed by now,
 // stays.
 func TestClockAheadRecordsThatHavePassed(t *testing.T) {
-	atLevel(t, raftfsm.Level3)
 	withClock(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Cron("0 * * * *"), Misfire: chronos.MisfireSkip})
@@ -214,7 +180,7 @@ func TestClockAheadWhenJobIsMade(t *testing.T) {
 // One date, before which the clock jumps ahead and back.
 func TestClockAheadOfOneDate(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(r *wrongClock) {
+	withClock(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("02:00:00"))})
 		r.MustPut(chronos.Job{ID: "late", Schedule: chronos.At(rig.At("02:00:00")), StartDeadline: time.Minute})
@@ -367,7 +333,7 @@ func startsOf(r *rig.Node) (out []string) {
 // less what of it had passed by then as far as the log tells; and only once.
 func TestClockAheadOfADelay(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(r *wrongClock) {
+	withClock(t, func(r *wrongClock) {
 		restarts := testlong.Size(6, 24)
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.After(testlong.Size(90*time.Minute, 5*time.Hour))})
@@ -419,7 +385,6 @@ func TestClockAheadWhileBuffered(t *testing.T) {
 // A run that somebody has skipped stays skipped, also if a fast clock came to it first.
 func TestClockAheadOfASkippedRun(t *testing.T) {
 	t.Parallel()
-	atLevel(t, raftfsm.Level4)
 	withClock(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Cron("0 * * * *")})

@@ -107,7 +107,7 @@ func TestDirectoryIsUsedAfterItHasGivenWay(t *testing.T) {
 // A node that has joined has restored nothing, but has not begun empty either.
 func TestHandoversKeepTheWayBack(t *testing.T) {
 	t.Parallel()
-	rig.PlayOlder(t, raftfsm.Level5, "old")
+	rig.PlayNext(t).Install("new", "newer")
 	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
 		store := backup.Dir(t.TempDir())
 		f.Adjust = func(o *chronos.Options) {
@@ -123,7 +123,7 @@ func TestHandoversKeepTheWayBack(t *testing.T) {
 			f.Stop(previous)
 			previous = name
 			time.Sleep(5 * time.Second)
-			if level := f.Nodes[name].Status().Level; level != int(raftfsm.Level5) {
+			if level := f.Nodes[name].Status().Level; level != int(raftfsm.Level) {
 				t.Errorf("%s has level %d", name, level)
 			}
 		}
@@ -137,12 +137,12 @@ func TestFoundersKeepTheWayBack(t *testing.T) {
 		restores bool
 		want     uint32
 	}{
-		"one that restores":   {[]string{"a"}, true, raftfsm.Level5},
-		"three that restore":  {[]string{"a", "b", "c"}, true, raftfsm.Level5},
-		"with an empty store": {[]string{"a", "b", "c"}, false, raftfsm.Level},
+		"one that restores":   {[]string{"a"}, true, raftfsm.Level},
+		"three that restore":  {[]string{"a", "b", "c"}, true, raftfsm.Level},
+		"with an empty store": {[]string{"a", "b", "c"}, false, rig.NextLevel},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rig.PlayOlder(t, raftfsm.Level5, "old", "old-again")
+			rig.PlayNext(t).Install(c.nodes...)
 			rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
 				store := backup.Dir(t.TempDir())
 				f.Adjust = func(o *chronos.Options) {

@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // startLongAttempts starts an attempt on each open node, which succeeds after so long.
@@ -201,26 +199,19 @@ func TestDrainingPeerDoesNotLead(t *testing.T) {
 	})
 }
 
-// A rollout stops the newest node last. But a leader of an older release would not take the votes of those that stop next.
-func TestSuccessorIsTheNewestNodeOfThisRelease(t *testing.T) {
-	for older, want := range map[string]string{"": "m", "m": "z"} {
-		rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
-			f.Adjust = func(o *chronos.Options) {
-				inMemory(o)
-				if o.Node == older || o.Node == "first" { // the first keeps the level down
-					testhook.Of(o).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level5 }
-				}
-			}
-			for _, name := range []string{"first", "z", "m"} {
-				f.Start(name)
-			}
-			time.Sleep(3 * time.Second)
-			beginStops(f.Cluster, 200*time.Millisecond, "first")()
-			if f.Leader() != want {
-				t.Errorf("%s leads, want %s", f.Leader(), want)
-			}
-		})
-	}
+// A rollout stops the newest node last.
+func TestSuccessorIsTheNewestNode(t *testing.T) {
+	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = inMemory
+		for _, name := range []string{"first", "z", "m"} {
+			f.Start(name)
+		}
+		time.Sleep(3 * time.Second)
+		beginStops(f.Cluster, 200*time.Millisecond, "first")()
+		if f.Leader() != "m" {
+			t.Errorf("%s leads, want m", f.Leader())
+		}
+	})
 }
 
 // With this lease, nodes renew every 6 s, and the leader looks at them every 3 s. A stop waits for neither, also

@@ -137,10 +137,10 @@ func TestRedriveAllEndsAndKeepsOrder(t *testing.T) {
 	}
 }
 
-// The numbers and lists of jobs agree with the state of each job, with the query index and without it.
+// The numbers and lists of jobs agree with the state of each job.
 func TestJobConditions(t *testing.T) {
 	t.Parallel()
-	test := func(r *rig.Node) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandleAs("bad", func(context.Context, chronos.Execution) error { return errors.New("down") })
 		var jobs []chronos.Job
 		for i := range 300 { // more than a page
@@ -172,7 +172,5 @@ func TestJobConditions(t *testing.T) {
 				r.T.Errorf("%s: %s, want %s", condition, got, want)
 			}
 		}
-	}
-	rig.InMemory(t, chronos.Options{}, test)
-	rig.Upgraded(t, chronos.Options{}, test)
+	})
 }

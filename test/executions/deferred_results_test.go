@@ -275,16 +275,6 @@ func TestDeferredResultSurvivesItsLeader(t *testing.T) {
 	})
 }
 
-// A member of the previous release would not tell the leader of its calls of Wait.
-func TestNoResultIsDeferredBesideAnOlderMember(t *testing.T) {
-	rig.PlayOlder(t, raftfsm.Level5, "c")
-	withHeldItemOnFollower(t, func(_ *rig.Cluster, h *heldItem, _ *chronos.Scheduler) {
-		h.makeLogBusy()
-		h.end(nil)
-		h.wantCommitted(true)
-	})
-}
-
 func TestLogEntriesOfATrickle(t *testing.T) {
 	for _, names := range testlong.Size([][]string{{"a"}}, [][]string{{"a"}, {"a", "b", "c"}}) {
 		for defers, fits := range map[bool]func(float64) bool{

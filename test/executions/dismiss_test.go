@@ -72,12 +72,13 @@ func TestDismissalLastsUntilTheNextFailure(t *testing.T) {
 
 func TestDismissalThatRaisesTheLevelIsAChange(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) {
 		r.MustPut(chronos.Job{})
 		r.MustHandle(rig.Fail)
 		r.Start()
 		r.MustTrigger("job", chronos.TriggerRequest{})
 		time.Sleep(time.Second)
+		next.Require("DismissAll")
 		wantCount(r, 1)(r.DismissAll(chronos.WithActor(r.Ctx, "ann"), wholeJob))
 		wantFailures(r, 0, 0)
 		var actors []string

@@ -68,26 +68,21 @@ func wantAgreement(t *testing.T, x chronos.Execution, heard []heardAttempt) {
 // Whatever handlers return, and whatever happens to them, Around hears of each final failure once.
 func TestFinalAgreesWithTheLedger(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{5, 6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "one")
-			var p reporter
-			opts := p.options()
-			opts.Node, opts.DrainTimeout = "one", time.Millisecond
-			rig.InMemory(t, opts, func(r *rig.Node) {
-				failAtRandom(r, testseed.Seed(t), func(x chronos.Execution) {
-					heard := p.take(x.ID)
-					wantAgreement(r.T, x, heard)
-					for _, a := range heard {
-						canRelyOnIt := level >= 6 && a.Err != nil && a.Err == rig.ErrBoom // and not RetryAfter
-						if canRelyOnIt && a.last && a.Status == chronos.StatusFailed && !a.Final {
-							r.T.Errorf("%s: a retry has followed the last attempt %+v", x.ID, a)
-						}
-					}
-				})
-			})
+	var p reporter
+	opts := p.options()
+	opts.Node, opts.DrainTimeout = "one", time.Millisecond
+	rig.InMemory(t, opts, func(r *rig.Node) {
+		failAtRandom(r, testseed.Seed(t), func(x chronos.Execution) {
+			heard := p.take(x.ID)
+			wantAgreement(r.T, x, heard)
+			for _, a := range heard {
+				canRelyOnIt := a.Err != nil && a.Err == rig.ErrBoom // and not RetryAfter
+				if canRelyOnIt && a.last && a.Status == chronos.StatusFailed && !a.Final {
+					r.T.Errorf("%s: a retry has followed the last attempt %+v", x.ID, a)
+				}
+			}
 		})
-	}
+	})
 }
 
 func TestOnFailureAgreesWithTheLedger(t *testing.T) {

@@ -37,36 +37,29 @@ func logsText(r *rig.Node, id string) string {
 }
 
 func TestLogAndOutputWhileRunning(t *testing.T) {
-	for level, want := range map[uint32][]string{
-		5: {"[] so far {1 msg=a;} half true", "[] so far {1 msg=a;msg=b;} half true", "[{1 msg=a;msg=b;}] so far {2 } half true", "[{1 msg=a;msg=b;}]"},
-		4: {"[]", "[]", "[{1 msg=a;msg=b;}]", "[{1 msg=a;msg=b;}]"},
-	} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "one")
-			rig.InMemory(t, chronos.Options{Node: "one", MaxOutput: 4}, func(r *rig.Node) {
-				r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
-					chronos.Progress(ctx, 1, 2)
-					chronos.SetOutput(ctx, []byte("half of it"))
-					for _, line := range []string{"a", "b"} {
-						if x.Attempt == 1 {
-							onlyMessages.InfoContext(ctx, line)
-						}
-						time.Sleep(10 * time.Second)
-					}
-					return rig.ErrBoom
-				})
-				r.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 2}})
-				r.Start()
-				x := r.MustTrigger("job", chronos.TriggerRequest{})
-				for i, clock := range []string{"00:00:05", "00:00:15", "00:00:30", "00:01:00"} {
-					r.AdvanceTo(clock)
-					if got, p := logsText(r, x.ID), r.MustExecution(x.ID).Progress; got != want[i] || p.Done != 1 {
-						r.T.Errorf("at %s: %s and %+v, want %s", clock, got, p, want[i])
-					}
+	want := []string{"[] so far {1 msg=a;} half true", "[] so far {1 msg=a;msg=b;} half true", "[{1 msg=a;msg=b;}] so far {2 } half true", "[{1 msg=a;msg=b;}]"}
+	rig.InMemory(t, chronos.Options{Node: "one", MaxOutput: 4}, func(r *rig.Node) {
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			chronos.Progress(ctx, 1, 2)
+			chronos.SetOutput(ctx, []byte("half of it"))
+			for _, line := range []string{"a", "b"} {
+				if x.Attempt == 1 {
+					onlyMessages.InfoContext(ctx, line)
 				}
-			})
+				time.Sleep(10 * time.Second)
+			}
+			return rig.ErrBoom
 		})
-	}
+		r.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 2}})
+		r.Start()
+		x := r.MustTrigger("job", chronos.TriggerRequest{})
+		for i, clock := range []string{"00:00:05", "00:00:15", "00:00:30", "00:01:00"} {
+			r.AdvanceTo(clock)
+			if got, p := logsText(r, x.ID), r.MustExecution(x.ID).Progress; got != want[i] || p.Done != 1 {
+				r.T.Errorf("at %s: %s and %+v, want %s", clock, got, p, want[i])
+			}
+		}
+	})
 }
 
 // Attempts that log more than a commit may carry take turns.

@@ -2,14 +2,12 @@ package executions
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // wantRounds checks the durations of the attempts of the only execution of "job". A "!" marks LastAttempt.
@@ -111,40 +109,6 @@ func TestOwnLimitsAreChecked(t *testing.T) {
 		}
 		for _, d := range []time.Duration{-1, 300, 1 << 62} {
 			rig.WantField(r.T, errOf(r.Put(r.Ctx, chronos.Job{ID: "job", Handler: "h", Expires: d})), "Job.Expires")
-		}
-	})
-}
-
-// An older member would ignore the limits, so a call with one stores nothing until all know them.
-func TestNewLimitsWaitForAllMembers(t *testing.T) {
-	t.Parallel()
-	upgrade := rig.PlayOlder(t, raftfsm.Level8, "c")
-	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-		ctx, s := t.Context(), c.Nodes["a"]
-		c.MustPut(chronos.Job{ID: "job", Handler: "h"})
-		callAll := func() map[string]error {
-			return map[string]error{
-				"TriggerRequest.MaxAttempts": errOf(s.Trigger(ctx, "job", chronos.TriggerRequest{MaxAttempts: 2})),
-				"TriggerRequest.Timeout":     errOf(s.TriggerAll(ctx, "job", []chronos.TriggerRequest{{}, {Timeout: time.Hour}})),
-				"Job.Expires":                errOf(s.Put(ctx, chronos.Job{ID: "job", Handler: "h", Expires: time.Hour})),
-			}
-		}
-		for field, err := range callAll() {
-			if !strings.Contains(fmt.Sprint(err), field) {
-				t.Errorf("%s beside an older member: %v", field, err)
-			}
-		}
-		c.Close("c")
-		upgrade("c")
-		c.Open("c")
-		time.Sleep(5 * time.Second)
-		if starts := c.Starts(); len(starts) > 0 {
-			t.Errorf("refused calls have started %v", starts)
-		}
-		for field, err := range callAll() {
-			if err != nil {
-				t.Errorf("%s after the upgrade: %v", field, err)
-			}
 		}
 	})
 }

@@ -530,7 +530,7 @@ func firstOf(r *rig.Node, q chronos.Query) (chronos.Execution, bool) {
 // TestKindsAfterAnUpgrade has more jobs and executions than one step of the migration takes.
 func TestKindsAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	upgrade := rig.PlayOlder(t, 5, "one")
+	upgrade := rig.StoreOldFormat(t, 5)
 	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
 		jobs := make([]chronos.Job, 2500)
 		for i := range jobs {
@@ -544,17 +544,13 @@ func TestKindsAfterAnUpgrade(t *testing.T) {
 		var backup bytes.Buffer
 		r.Must(r.Backup(r.Ctx, &backup))
 		r.Stop()
-		upgrade("one")
+		upgrade()
 		r.Open()
-		r.Start()
 		_, err = r.Kinds(r.Ctx)
 		rig.WantError(t, err, chronos.ErrConflict)
 		_, err = r.CountExecutions(r.Ctx, chronos.Query{Kind: "mail"})
 		rig.WantError(t, err, chronos.ErrConflict)
-		if level := r.Status().Level; level != 5 {
-			t.Errorf("a read has raised the level to %d", level)
-		}
-		r.Must(r.PauseGroup(r.Ctx, "mail/1", "bob", "raises the level"))
+		r.Start()
 		time.Sleep(time.Second)
 		const want = "mail: 2499 jobs, backlog 2500 map[overlap:2499 room:1] since 00:00:00"
 		wantKinds(r, want)

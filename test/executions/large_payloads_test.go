@@ -13,7 +13,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // largestPayload returns a payload that cannot be compressed.
@@ -40,8 +39,7 @@ func TestTooLargePayloadIsRefusedWithAdvice(t *testing.T) {
 	})
 }
 
-func TestLargePayloadNeedsAllMembersUpgraded(t *testing.T) {
-	upgrade := rig.PlayOlder(t, raftfsm.Level8, "c")
+func TestLargePayloadReachesAllMembers(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "job", Handler: "h"})
 		trigger := func(node string, payload []byte) (chronos.Execution, error) {
@@ -51,15 +49,6 @@ func TestLargePayloadNeedsAllMembersUpgraded(t *testing.T) {
 			})
 		}
 		payload := largestPayload()
-		if _, err := trigger("a", payload[:256<<10]); err != nil {
-			t.Fatal(err)
-		}
-		_, err := trigger("a", payload[:256<<10+1])
-		rig.WantField(t, err, "TriggerRequest.Payload")
-
-		c.Close("c")
-		upgrade("c")
-		c.Open("c")
 		x, err := trigger(c.Follower(), payload)
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // missSixMinutes lets a job with MisfireAll miss the due times from 00:01 to 00:06.
@@ -73,18 +72,15 @@ func TestTriggerAmongLateRunsIsSkipped(t *testing.T) {
 
 func TestWarningAboutDueTimesLeftOut(t *testing.T) {
 	for _, tc := range []struct {
-		job   chronos.Job
-		level uint32
-		want  string
+		job  chronos.Job
+		want string
 	}{
-		{chronos.Job{}, raftfsm.Level7, ""},
-		{chronos.Job{CatchUpMax: 2}, raftfsm.Level7, "job=job count=4 reason=Job.CatchUpMax"},
-		{chronos.Job{CatchUpWindow: 3 * time.Minute}, raftfsm.Level7, "job=job count=3 reason=Job.CatchUpWindow"},
-		{chronos.Job{Overlap: chronos.OverlapSkip}, raftfsm.Level7, "job=job count=5 reason=Job.Overlap"},
-		{chronos.Job{}, raftfsm.Level6, "job=job count=5 reason=Job.Overlap"}, // older members would not queue them
+		{chronos.Job{}, ""},
+		{chronos.Job{CatchUpMax: 2}, "job=job count=4 reason=Job.CatchUpMax"},
+		{chronos.Job{CatchUpWindow: 3 * time.Minute}, "job=job count=3 reason=Job.CatchUpWindow"},
+		{chronos.Job{Overlap: chronos.OverlapSkip}, "job=job count=5 reason=Job.Overlap"},
 	} {
 		t.Run(tc.want, func(t *testing.T) {
-			rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = tc.level })
 			var log rig.SafeBuffer
 			logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			rig.InMemory(t, chronos.Options{Logger: logger}, func(r *rig.Node) {
@@ -96,22 +92,4 @@ func TestWarningAboutDueTimesLeftOut(t *testing.T) {
 			}
 		})
 	}
-}
-
-// An older member stops at a command with a field that it does not know.
-func TestMisfireAllAfterAnUpgrade(t *testing.T) {
-	upgrade := rig.PlayOlder(t, raftfsm.Level6, "a")
-	rig.OnDisk(t, chronos.Options{Node: "a"}, func(r *rig.Node) {
-		job := chronos.Job{Misfire: chronos.MisfireAll}
-		r.MustPut(job)
-		upgrade("a")
-		r.StopFor(time.Second)
-		if got := r.MustPut(job); got.Version != 1 || got.Overlap != chronos.OverlapSkip {
-			t.Errorf("while it can go back: version %d with the policy %q", got.Version, got.Overlap)
-		}
-		r.StopFor(8 * 24 * time.Hour)
-		if got := r.MustPut(job); got.Version != 2 || got.Overlap != "" {
-			t.Errorf("afterwards: version %d with the policy %q", got.Version, got.Overlap)
-		}
-	})
 }

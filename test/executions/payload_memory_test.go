@@ -14,24 +14,12 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // With littleMemory, a job runs largeAtOnce attempts with largePayload.
 const littleMemory, largeAtOnce, largeItems = 86_000, 4, 20
 
 var largePayload = bytes.Repeat([]byte("x"), 8_000)
-
-// atBothLevels runs a test with attempts that wait on their node, and with attempts that it gives back.
-func atBothLevels(t *testing.T, test func(t *testing.T, o chronos.Options)) {
-	t.Helper()
-	for _, level := range []uint32{raftfsm.Level6, raftfsm.Level} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "one")
-			test(t, chronos.Options{Node: "one", PayloadMemory: littleMemory})
-		})
-	}
-}
 
 func triggerInGroups(r *rig.Node, job string, payload []byte) (items []chronos.Execution) {
 	for i := range largeItems {
@@ -76,32 +64,31 @@ func TestLargeDataWaitsForMemory(t *testing.T) {
 		"checkpoint": {first: save, attempts: 2}, "step": {first: step, attempts: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(t *testing.T, o chronos.Options) {
-				log := &rig.SafeBuffer{}
-				o.Logger = slog.New(slog.NewTextHandler(log, nil))
-				rig.InMemory(t, o, func(r *rig.Node) {
-					r.MustHandleAs("large", func(ctx context.Context, x chronos.Execution) error {
-						if x.Attempt < c.attempts {
-							return chronos.RetryAfter(time.Second, c.first(ctx))
-						}
-						if !bytes.Equal(x.Payload, slices.Concat(c.ofJob, c.ofItem)) {
-							t.Errorf("the payload is %.20q", x.Payload)
-						}
-						clear(x.Payload) // it is the handler's own
-						return rig.Busy(4*time.Second)(ctx, x)
-					})
-					r.MustPut(chronos.Job{ID: "j", Handler: "large", Payload: c.ofJob, Timeout: 5 * time.Second})
-					r.Start()
-					items := triggerInGroups(r, "j", c.ofItem)
-					time.Sleep(2 * time.Second)
-					wantRunning(r, largeAtOnce)
-					rig.WantSame(t, "short of memory", r.Status().ShortOfMemory, []string{"j"})
-					time.Sleep(23 * time.Second)
-					wantItems(r, items, largeItems, chronos.StatusSucceeded, c.attempts)
-					if st := r.Status(); st.PayloadMemory != 0 || len(st.ShortOfMemory) > 0 || strings.Count(log.String(), "Options.PayloadMemory") != 1 {
-						t.Errorf("%d bytes are in use, %v are short, and the log has:\n%s", st.PayloadMemory, st.ShortOfMemory, log)
+			o := chronos.Options{Node: "one", PayloadMemory: littleMemory}
+			log := &rig.SafeBuffer{}
+			o.Logger = slog.New(slog.NewTextHandler(log, nil))
+			rig.InMemory(t, o, func(r *rig.Node) {
+				r.MustHandleAs("large", func(ctx context.Context, x chronos.Execution) error {
+					if x.Attempt < c.attempts {
+						return chronos.RetryAfter(time.Second, c.first(ctx))
 					}
+					if !bytes.Equal(x.Payload, slices.Concat(c.ofJob, c.ofItem)) {
+						t.Errorf("the payload is %.20q", x.Payload)
+					}
+					clear(x.Payload) // it is the handler's own
+					return rig.Busy(4*time.Second)(ctx, x)
 				})
+				r.MustPut(chronos.Job{ID: "j", Handler: "large", Payload: c.ofJob, Timeout: 5 * time.Second})
+				r.Start()
+				items := triggerInGroups(r, "j", c.ofItem)
+				time.Sleep(2 * time.Second)
+				wantRunning(r, largeAtOnce)
+				rig.WantSame(t, "short of memory", r.Status().ShortOfMemory, []string{"j"})
+				time.Sleep(23 * time.Second)
+				wantItems(r, items, largeItems, chronos.StatusSucceeded, c.attempts)
+				if st := r.Status(); st.PayloadMemory != 0 || len(st.ShortOfMemory) > 0 || strings.Count(log.String(), "Options.PayloadMemory") != 1 {
+					t.Errorf("%d bytes are in use, %v are short, and the log has:\n%s", st.PayloadMemory, st.ShortOfMemory, log)
+				}
 			})
 		})
 	}
@@ -122,22 +109,21 @@ func TestThousandsOfSmallPayloadsRunAtOnce(t *testing.T) {
 
 func TestLargeWebhooksWaitForMemory(t *testing.T) {
 	t.Parallel()
-	atBothLevels(t, func(t *testing.T, o chronos.Options) {
-		slow := func(_ int, _ http.ResponseWriter, req *http.Request) {
-			if req.ContentLength != int64(len(largePayload)) {
-				t.Errorf("the body has %d bytes", req.ContentLength)
-			}
-			time.Sleep(2 * time.Second)
+	o := chronos.Options{Node: "one", PayloadMemory: littleMemory}
+	slow := func(_ int, _ http.ResponseWriter, req *http.Request) {
+		if req.ContentLength != int64(len(largePayload)) {
+			t.Errorf("the body has %d bytes", req.ContentLength)
 		}
-		rig.WithReceiver(t, o, slow, func(r *rig.Node, _ *rig.Receiver) {
-			r.MustPut(chronos.Job{ID: "j", Webhook: &chronos.Webhook{URL: "http://receiver.test/"}, Timeout: 3 * time.Second})
-			r.Start()
-			items := triggerInGroups(r, "j", largePayload)
-			time.Sleep(time.Second)
-			wantRunning(r, largeAtOnce)
-			time.Sleep(11 * time.Second)
-			wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
-		})
+		time.Sleep(2 * time.Second)
+	}
+	rig.WithReceiver(t, o, slow, func(r *rig.Node, _ *rig.Receiver) {
+		r.MustPut(chronos.Job{ID: "j", Webhook: &chronos.Webhook{URL: "http://receiver.test/"}, Timeout: 3 * time.Second})
+		r.Start()
+		items := triggerInGroups(r, "j", largePayload)
+		time.Sleep(time.Second)
+		wantRunning(r, largeAtOnce)
+		time.Sleep(11 * time.Second)
+		wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
 	})
 }
 
@@ -186,26 +172,25 @@ func TestBacklogThatCannotStartTakesNoCapacity(t *testing.T) {
 func TestParentsLeaveMemoryForChildren(t *testing.T) {
 	t.Parallel()
 	for _, childJob := range []string{"j", "child"} {
-		atBothLevels(t, func(t *testing.T, o chronos.Options) {
-			rig.InMemory(t, o, func(r *rig.Node) {
-				r.MustHandleAs("family", func(ctx context.Context, x chronos.Execution) error {
-					time.Sleep(time.Second)
-					if x.Note == "child" {
-						return nil
-					}
-					child, err := r.Trigger(ctx, childJob, chronos.TriggerRequest{Group: x.ID, Note: "child", Payload: largePayload})
-					if err == nil {
-						_, err = r.Wait(ctx, child.ID)
-					}
-					return err
-				})
-				r.MustPut(chronos.Job{ID: "j", Handler: "family"})
-				r.MustPut(chronos.Job{ID: "child", Handler: "family"})
-				r.Start()
-				items := triggerInGroups(r, "j", largePayload)
-				time.Sleep(30 * time.Second)
-				wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
+		o := chronos.Options{Node: "one", PayloadMemory: littleMemory}
+		rig.InMemory(t, o, func(r *rig.Node) {
+			r.MustHandleAs("family", func(ctx context.Context, x chronos.Execution) error {
+				time.Sleep(time.Second)
+				if x.Note == "child" {
+					return nil
+				}
+				child, err := r.Trigger(ctx, childJob, chronos.TriggerRequest{Group: x.ID, Note: "child", Payload: largePayload})
+				if err == nil {
+					_, err = r.Wait(ctx, child.ID)
+				}
+				return err
 			})
+			r.MustPut(chronos.Job{ID: "j", Handler: "family"})
+			r.MustPut(chronos.Job{ID: "child", Handler: "family"})
+			r.Start()
+			items := triggerInGroups(r, "j", largePayload)
+			time.Sleep(30 * time.Second)
+			wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
 		})
 	}
 }
@@ -230,19 +215,18 @@ func TestCallsReachWhatWaitsForMemory(t *testing.T) {
 		"pause": func(r *rig.Node) { r.Must(r.Pause(r.Ctx, "j", "")) }, "stop": (*rig.Node).StopRun,
 	} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(t *testing.T, o chronos.Options) {
-				rig.InMemory(t, o, func(r *rig.Node) {
-					r.MustHandleAs("slow", rig.Busy(2*time.Second))
-					r.MustPut(chronos.Job{ID: "j", Handler: "slow", Delivery: chronos.AtMostOnce})
-					r.Start()
-					items := triggerInGroups(r, "j", largePayload)
-					time.Sleep(time.Second)
-					r.Must(r.Cancel(r.Ctx, items[largeItems-1].ID))
-					hold(r)
-					time.Sleep(5 * time.Second)
-					wantItems(r, items, 1, chronos.StatusCanceled, 0)
-					wantItems(r, items, largeItems-largeAtOnce-1, chronos.StatusPending, 0)
-				})
+			o := chronos.Options{Node: "one", PayloadMemory: littleMemory}
+			rig.InMemory(t, o, func(r *rig.Node) {
+				r.MustHandleAs("slow", rig.Busy(2*time.Second))
+				r.MustPut(chronos.Job{ID: "j", Handler: "slow", Delivery: chronos.AtMostOnce})
+				r.Start()
+				items := triggerInGroups(r, "j", largePayload)
+				time.Sleep(time.Second)
+				r.Must(r.Cancel(r.Ctx, items[largeItems-1].ID))
+				hold(r)
+				time.Sleep(5 * time.Second)
+				wantItems(r, items, 1, chronos.StatusCanceled, 0)
+				wantItems(r, items, largeItems-largeAtOnce-1, chronos.StatusPending, 0)
 			})
 		})
 	}
@@ -250,25 +234,24 @@ func TestCallsReachWhatWaitsForMemory(t *testing.T) {
 
 func TestRateOutlastsAWaitForMemory(t *testing.T) {
 	t.Parallel()
-	atBothLevels(t, func(t *testing.T, o chronos.Options) {
-		rig.InMemory(t, o, func(r *rig.Node) {
-			var starts atomic.Int64
-			recovery := time.Now().Add(30 * time.Second)
-			r.MustHandleAs("hangs", func(context.Context, chronos.Execution) error {
-				starts.Add(1)
-				time.Sleep(time.Until(recovery))
-				return nil
-			})
-			r.MustPut(chronos.Job{ID: "j", Handler: "hangs", Concurrency: chronos.Concurrency{Key: "k", Rate: 1, Per: time.Second}})
-			r.Start()
-			items := triggerInGroups(r, "j", largePayload)
-			time.Sleep(time.Until(recovery) + time.Second/2)
-			if n := starts.Load() - largeAtOnce; n != 1 {
-				t.Errorf("%d attempts have started within the period", n)
-			}
-			time.Sleep(20 * time.Second)
-			wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
+	o := chronos.Options{Node: "one", PayloadMemory: littleMemory}
+	rig.InMemory(t, o, func(r *rig.Node) {
+		var starts atomic.Int64
+		recovery := time.Now().Add(30 * time.Second)
+		r.MustHandleAs("hangs", func(context.Context, chronos.Execution) error {
+			starts.Add(1)
+			time.Sleep(time.Until(recovery))
+			return nil
 		})
+		r.MustPut(chronos.Job{ID: "j", Handler: "hangs", Concurrency: chronos.Concurrency{Key: "k", Rate: 1, Per: time.Second}})
+		r.Start()
+		items := triggerInGroups(r, "j", largePayload)
+		time.Sleep(time.Until(recovery) + time.Second/2)
+		if n := starts.Load() - largeAtOnce; n != 1 {
+			t.Errorf("%d attempts have started within the period", n)
+		}
+		time.Sleep(20 * time.Second)
+		wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
 	})
 }
 

@@ -13,15 +13,6 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// atLevels runs a test with the query index, and without it.
-func atLevels(t *testing.T, test func(r *rig.Node)) {
-	t.Run("newest", func(t *testing.T) { rig.InMemory(t, chronos.Options{}, test) })
-	t.Run("level 4", func(t *testing.T) {
-		rig.PlayOlder(t, 4, "one")
-		rig.InMemory(t, chronos.Options{Node: "one"}, test)
-	})
-}
-
 // wantFailing checks that all calls agree on the failing jobs, given as "ID unrepaired".
 func wantFailing(r *rig.Node, want ...string) {
 	r.T.Helper()
@@ -44,7 +35,7 @@ func wantFailing(r *rig.Node, want ...string) {
 }
 
 func TestLaterSuccessRepairsNothing(t *testing.T) {
-	atLevels(t, func(r *rig.Node) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		var down atomic.Bool
 		r.MustHandleAs("mail", func(context.Context, chronos.Execution) error {
 			if down.Load() {
@@ -85,7 +76,7 @@ func TestLaterSuccessRepairsNothing(t *testing.T) {
 }
 
 func TestStagesAndErrorGroups(t *testing.T) {
-	atLevels(t, func(r *rig.Node) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandleAs("h", func(ctx context.Context, x chronos.Execution) error {
 			switch x.Job {
 			case "ok":

@@ -41,8 +41,6 @@ type childConfig struct {
 	Sticks bool // the state machine waits for ever, once the file stickFile(Dir) exists
 	Items  int  // how many modeShortages enqueues
 
-	MaxLevel uint32 // not 0: be a program that knows no higher feature level
-
 	Cluster *nodeConfig // not nil: be a node of a cluster, and do what the parent orders
 }
 
@@ -131,7 +129,6 @@ func (c *child) newScheduler(options chronos.Options) (*chronos.Scheduler, error
 			c.makeSticky(node)
 		}
 		node.NoSync, node.HoldBackAlways = c.cfg.NoSync, c.cfg.HoldBack
-		node.MaxLevel = c.cfg.MaxLevel
 		c.trap.Install(node)
 		node.SnapshotThreshold, node.SnapshotInterval = 60, 150*time.Millisecond
 		if c.cfg.Cluster != nil {

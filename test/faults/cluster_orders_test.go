@@ -42,7 +42,6 @@ const (
 	opPause        = "pause all"     // jobs
 	opUnfinished   = "unfinished"    // how many executions are
 	opUnfinishedOf = "unfinished of" // a job
-	opRetriesOf    = "retries of"    // a job: how many executions wait for one
 	opDump         = "dump"
 	opProfile      = "profile" // of the processor, for ten seconds
 	opBackfill     = "backfill"
@@ -131,8 +130,6 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 		j, err := c.scheduler.Get(ctx, o.Job)
 		a.Count = j.State.Unfinished
 		return err
-	case opRetriesOf:
-		return c.countRetries(ctx, o.Job, a)
 	case opUnfinished:
 		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return j.State.Unfinished + j.State.Buffered })
 	case opDump:

@@ -14,14 +14,13 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
 var (
 	crowdJobs   = flag.Int("crowd", 0, "jobs that are due at once in the tests of a crowd, at least 3000; 0 skips them")
-	crowdFaults = flag.Int("crowd-faults", 1, "faults in the middle of a crowd, after the one in the middle of the migration")
+	crowdFaults = flag.Int("crowd-faults", 2, "faults in the middle of a crowd")
 )
 
 const (
@@ -35,8 +34,7 @@ const (
 	flushInterval = 4 * time.Second
 )
 
-// crowd is a campaign with many jobs that are due at once. Its state begins at feature level 5. The first fault comes
-// while the jobs move to the form of level 6, and the others in crowds that have that form.
+// crowd is a campaign with many jobs that are due at once. Its faults come while they fire.
 type crowd struct {
 	*cluster
 	rng    *rand.Rand
@@ -52,7 +50,7 @@ type hit struct {
 	at int64
 }
 
-// runCrowd runs the campaign on the clusters that begin returns, until its faults have met both middles.
+// runCrowd runs the campaign on the clusters that begin returns, until its faults have met the middle.
 func runCrowd(t *testing.T, begin func(*crowd)) {
 	t.Helper()
 	if *crowdJobs == 0 {
@@ -81,21 +79,15 @@ func (c *crowd) kill(m *member) (at int64) {
 	return time.Now().UnixNano()
 }
 
-// run reports whether the faults have met both middles. It checks the outcome in any case.
+// run reports whether the faults have met the middle. It checks the outcome in any case.
 func (c *crowd) run() bool {
-	c.openAtLevel5()
+	c.openAll()
 	c.choosePeriod()
-	c.startLockHolder()
 	c.calls.plans = crowdPlans(*crowdJobs, c.period)
 	c.calls.putAll()
 	c.awaitCrowdAfter(time.Now())
-	if level := c.awaitReady().status().Level; level != int(raftfsm.Level5) {
-		c.t.Fatalf("level %d before the migration", level)
-	}
-	if c.strike(true) {
-		for i := 0; len(c.hits) <= *crowdFaults && i < *crowdFaults+crowdTries; i++ {
-			c.strike(false)
-		}
+	for i := 0; len(c.hits) < *crowdFaults && i < *crowdFaults+crowdTries; i++ {
+		c.strike()
 	}
 	k := c.finish()
 	var inMiddle []bool
@@ -105,22 +97,7 @@ func (c *crowd) run() bool {
 		c.t.Logf("fault at %s, in the middle: %v, %+v", clock(h.at), met, h.Census)
 		inMiddle = append(inMiddle, met)
 	}
-	return len(inMiddle) > 0 && inMiddle[0] && c.hits[0].MidMigration() && slices.Contains(inMiddle[1:], true)
-}
-
-// openAtLevel5 lets a node that knows only level 5 take part in the first start, and upgrades it.
-func (c *crowd) openAtLevel5() {
-	m := c.members[0]
-	m.cfg.MaxLevel = raftfsm.Level5
-	c.openAll()
-	c.eventually("level 5 is in use", crowdPatience, func() bool { return m.status().Level == int(raftfsm.Level5) })
-	p := m.process()
-	_ = p.stdin.Close()
-	if err := p.wait(crowdPatience); err != nil {
-		c.t.Fatal(err)
-	}
-	m.cfg.MaxLevel = 0
-	c.revive(m)
+	return slices.Contains(inMiddle, true)
 }
 
 func (c *crowd) revive(m *member) {
@@ -160,37 +137,6 @@ func crowdPlans(n int, period time.Duration) []*plan {
 	return out
 }
 
-// contested is the job of startLockHolder.
-const contested = "contested"
-
-// startLockHolder starts an attempt that has its job's lock in the old form when the level rises, and never ends by
-// itself. A rival from the time when the job allowed overlaps waits for its retry, which the migration's trap brings
-// forward. Only the lock then keeps the two apart.
-func (c *crowd) startLockHolder() {
-	fails := &plan{Job: contested, Overlap: chronos.OverlapAllowAll, Attempts: 10_000, RetryAfter: time.Hour, Work: work{Fail: 100}}
-	c.calls.call(opPut, fails, 0)
-	c.calls.call(opTrigger, fails, 0)
-	c.eventually("the rival waits for its retry", crowdPatience, func() bool {
-		a, _ := c.members[0].ask(order{Op: opRetriesOf, Job: contested})
-		return a.Count > 0
-	})
-	fails.RetryAfter = 0
-	c.calls.call(opPut, fails, 0)
-	c.calls.call(opTrigger, fails, 0)
-	c.calls.call(opPut, &plan{Job: contested, Every: int64(c.period), Attempts: fails.Attempts, Work: work{Hold: true}}, 0)
-	c.eventually("an attempt has the lock", crowdPatience, func() bool {
-		journal, _ := readJournal(c.journal())
-		return slices.ContainsFunc(journal, func(e event) bool { return e.Job == contested && e.Kind == "start" && e.Version == 3 })
-	})
-}
-
-// endLockHolder lets the executions of startLockHolder end.
-func (c *crowd) endLockHolder() {
-	p := &plan{Job: contested, Every: int64(c.period), Overlap: chronos.OverlapCancelOther}
-	c.calls.call(opPut, p, 0)
-	c.calls.call(opTrigger, p, 0)
-}
-
 // awaitCrowdAfter waits until no job has a next due time up to a moment. Unlike "no job is behind", an overloaded
 // scheduler gets there, too.
 func (c *crowd) awaitCrowdAfter(moment time.Time) {
@@ -204,15 +150,15 @@ func (c *crowd) awaitCrowdAfter(moment time.Time) {
 	c.t.Fatalf("%d jobs are not scheduled any more (%s)", a.Count, a.Err)
 }
 
-// strike breaks the leader in the middle of a crowd, and starts it again. It reports whether it came so far.
-func (c *crowd) strike(migration bool) bool {
+// strike breaks the leader in the middle of a crowd, and starts it again.
+func (c *crowd) strike() {
 	m := c.awaitReady()
-	a, err := m.ask(order{Op: opTrap, Aim: trap.Aim{Jobs: 1 + c.rng.IntN(*crowdJobs-crowdTail), Migration: migration, Retry: contested}})
+	a, err := m.ask(order{Op: opTrap, Aim: trap.Aim{Jobs: 1 + c.rng.IntN(*crowdJobs-crowdTail)}})
 	if err != nil {
 		if c.t.Logf("the trap has not sprung: %v", err); m.process() == nil {
 			c.t.Fatalf("node %s has ended by itself", m.name())
 		}
-		return false
+		return
 	}
 	if *crowdJobs > store.MaxCells && c.rng.IntN(3) > 0 {
 		awaitLargeFlush(m.cfg.Dir)
@@ -221,7 +167,6 @@ func (c *crowd) strike(migration bool) bool {
 	c.hits = append(c.hits, hit{*a.Census, c.fault(m)})
 	m.cfg.HoldBack = c.rng.IntN(2) == 0
 	c.revive(m)
-	return true
 }
 
 // awaitLargeFlush waits until a flush writes a redo file, for at most flushInterval.
@@ -239,7 +184,6 @@ func awaitLargeFlush(dir string) {
 
 // finish lets each job fire once more, brings all to rest, and checks the ledger and the directories.
 func (c *crowd) finish() *checker {
-	c.endLockHolder()
 	fired := time.Now().Add(max(c.period, toleratedLag)) // also further than the scheduler looks ahead
 	c.awaitCrowdAfter(fired)
 	c.rec.writeCaughtUp(time.Now().Add(min(0, time.Until(fired.Add(toleratedLag)))))
@@ -327,7 +271,7 @@ func largeFlushesCompleted(log string) (n int) {
 }
 
 // TestKillInCrowd: each due time has one record, each job goes on, and no attempts overlap that must not, when the
-// process dies in the middle of the migration to feature level 6, and of a crowd.
+// process dies in the middle of a crowd.
 func TestKillInCrowd(t *testing.T) {
 	t.Parallel()
 	runCrowd(t, (*crowd).alone)

@@ -26,7 +26,7 @@
 //	TestClusterHistory -cluster-history 5000  a node joins, by a snapshot, while jobs are due; only on Linux
 //	TestClusterLoad    -cluster-load 5m    1,000 jobs a second, a kill every ten
 //	TestClusterLeaders -cluster-leaders 100  kills of leaders only
-//	TestKillInCrowd, TestPowerCutInCrowd, TestClusterCrowd  -crowd 3000  in the middle of a crowd, and of its migration to level 6
+//	TestKillInCrowd, TestPowerCutInCrowd, TestClusterCrowd  -crowd 3000  in the middle of a crowd
 //	TestBitRot    -flips 40      flipped bits and truncations in every kind of file
 //	TestFullDisk  -fills 1       a volume that fills up while it is written to
 //	TestShortages -shortage-items 60000  file descriptors come and go under load; not on Windows

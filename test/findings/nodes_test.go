@@ -2,7 +2,6 @@ package findings
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestFindingsSurviveARestart(t *testing.T) {
@@ -49,50 +47,6 @@ func TestLongDrainIsNoTrouble(t *testing.T) {
 		if lines := linesAbout(log.String(), "not-running"); lines != "begins" {
 			t.Errorf("after Run has returned, the log has %q", lines)
 		}
-	})
-}
-
-func TestOlderFeatureLevels(t *testing.T) {
-	t.Parallel()
-	for _, level := range []uint32{raftfsm.Level2, raftfsm.Level4, raftfsm.Level5, raftfsm.Level6} {
-		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "local")
-			troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-				s.MustHandle(rig.Fail)
-				s.MustHandleAs("hang", rig.Busy(time.Hour))
-				s.MustPut(chronos.Job{ID: "payout", Schedule: chronos.Cron("1 0 * * SAT")})
-				s.MustPut(chronos.Job{ID: "sync", Handler: "hang", Schedule: chronos.Every(time.Minute)})
-				s.MustPut(chronos.Job{ID: "mail"})
-				s.MustPut(chronos.Job{ID: "orphan", Handler: "none", Schedule: chronos.Every(time.Minute)})
-				s.MustTrigger("mail", chronos.TriggerRequest{})
-				s.Pass(20 * time.Minute)
-				want(s.T, s.Scheduler, "nobody orphan", "hung sync", "failing mail", "failing payout")
-			})
-		})
-	}
-}
-
-func TestItemRepairsNoRunAtAnOlderLevel(t *testing.T) {
-	t.Parallel()
-	rig.PlayOlder(t, raftfsm.Level6, "local")
-	troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-		failFirstRun(s)
-		enqueue(s.Node, "job", 1, 0)
-		s.Pass(41 * time.Hour)
-		want(s.T, s.Scheduler, "failing job")
-		s.Pass(7 * time.Hour)
-		want(s.T, s.Scheduler)
-	})
-}
-
-func TestNextRunRepairsARunAtAnOlderLevel(t *testing.T) {
-	t.Parallel()
-	rig.PlayOlder(t, raftfsm.Level6, "local")
-	troubles.Play(t, chronos.Options{}, func(s *troubles.Service) {
-		failFirstRun(s)
-		s.MustPut(chronos.Job{Schedule: chronos.Cron("0 2 * * *")})
-		s.AdvanceTo("02:10:00")
-		want(s.T, s.Scheduler)
 	})
 }
 

@@ -23,12 +23,9 @@ func changes(r *rig.Node, q chronos.ChangeQuery) (out []string, last string) {
 
 // Each change of a job names who made it, and stays for Retention.Age, also after the job was deleted.
 func TestChanges(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: 2 * time.Hour}}, func(r *rig.Node) {
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: 2 * time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.Start()
-		for _, err := range r.Changes(r.Ctx, chronos.ChangeQuery{}) {
-			rig.WantError(t, err, chronos.ErrConflict) // PauseAfterFailures raises the feature level
-		}
 		ann := chronos.WithActor(r.Ctx, "ann")
 		_, err := r.Put(ann, chronos.Job{ID: "a", Handler: "h", PauseAfterFailures: 1})
 		r.Must(err)

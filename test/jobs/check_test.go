@@ -58,28 +58,23 @@ func TestCheckSecret(t *testing.T) {
 	})
 }
 
-// DeleteIf takes no job that somebody has changed or put anew.
-//
-//nolint:staticcheck // the deprecated call keeps working
-func TestDeleteIf(t *testing.T) {
+// DeleteOptions.Version takes no job that somebody has changed or put anew.
+func TestDeleteOfAVersion(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Concurrency: 1}, func(r *rig.Node) {
 		first := r.MustPut(chronos.Job{})
 		second := r.MustPut(chronos.Job{Timeout: time.Hour})
-		if err := r.DeleteIf(r.Ctx, "job", first.Version); !errors.Is(err, chronos.ErrConflict) {
+		if err := r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: first.Version}); !errors.Is(err, chronos.ErrConflict) {
 			t.Errorf("after a change: %v", err)
 		}
-		if err := r.DeleteIf(r.Ctx, "job", 0); !errors.Is(err, chronos.ErrInvalid) {
-			t.Errorf("without a version: %v", err)
-		}
-		r.Must(r.DeleteIf(r.Ctx, "job", second.Version))
-		if err := r.DeleteIf(r.Ctx, "job", second.Version); !errors.Is(err, chronos.ErrNotFound) {
+		r.Must(r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: second.Version}))
+		if err := r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: second.Version}); !errors.Is(err, chronos.ErrNotFound) {
 			t.Errorf("twice: %v", err)
 		}
 		third := r.MustPut(chronos.Job{Timeout: time.Hour})
-		if err := r.DeleteIf(r.Ctx, "job", second.Version); !errors.Is(err, chronos.ErrConflict) {
+		if err := r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: second.Version}); !errors.Is(err, chronos.ErrConflict) {
 			t.Errorf("put anew: %v", err)
 		}
-		r.Must(r.DeleteIf(r.Ctx, "job", third.Version))
+		r.Must(r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: third.Version}))
 	})
 }
 
@@ -93,7 +88,7 @@ func TestDeleteIfUnfinished(t *testing.T) {
 		for range 3_000 {
 			r.MustTrigger("job", chronos.TriggerRequest{})
 		}
-		r.Must(r.DeleteIf(r.Ctx, "job", job.Version))
+		r.Must(r.DeleteWith(r.Ctx, "job", chronos.DeleteOptions{Version: job.Version}))
 		for x, err := range r.Executions(r.Ctx, chronos.Query{Job: "job", Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning}}) {
 			t.Fatalf("left: %v, %v", x.ID, err)
 		}

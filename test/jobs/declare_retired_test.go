@@ -140,19 +140,6 @@ func TestWhatKeepsAnUndeclaredJob(t *testing.T) {
 	})
 }
 
-// Below feature level 5, the state machine would let Declare drop the work of a paused job.
-func TestUndeclaredPausedJobStaysAtLevel4(t *testing.T) {
-	t.Parallel()
-	rig.PlayOlder(t, 4, "local")
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		declare(r, "app", hourly("old"))
-		r.MustTrigger("old", chronos.TriggerRequest{})
-		r.Must(r.Pause(r.Ctx, "old", ""))
-		declare(r, "app", hourly("kept"))
-		wantJobs(r, "kept:app:1 old:app:2")
-	})
-}
-
 // While a node of the old release still has the handler, also one that restarts, the
 // execution waits for it.
 func TestUndeclaredJobWaitsForANodeWithItsHandler(t *testing.T) {

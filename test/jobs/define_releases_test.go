@@ -237,54 +237,6 @@ func TestTriggerBeforeRunChangesNoJob(t *testing.T) {
 	})
 }
 
-// A node that declares a list knows nothing of rosters, just as one of an older release of Chronos.
-func TestJobsReturnAfterANodeWithoutARoster(t *testing.T) {
-	rig.PlayOlder(t, 5, "o")
-	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
-		f.Replicas = 4
-		f.Open("a", "b", "w", "o")
-		old, ctx := f.Nodes["o"], t.Context()
-		declareOld := func() {
-			if _, err := old.Declare(ctx, "program", []chronos.Job{{ID: "old", Handler: "h"}, {ID: "shared", Handler: "shared", Description: "0"}}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		declareOld()
-		f.Run("o", "h")
-		time.Sleep(time.Second)
-		for _, name := range []string{"a", "b"} {
-			code{"new", "shared/1"}.define(f.Nodes[name])
-			f.Run(name)
-		}
-		web := code{"web"}.define(f.Nodes["w"])["web"]
-		trigger := func() error {
-			_, err := web.TriggerAll(ctx, []order{{}}, func(order) chronos.TriggerRequest { return chronos.TriggerRequest{Group: "g"} })
-			_, cancelErr := old.CancelAll(ctx, chronos.Query{Job: "web"})
-			return errors.Join(err, cancelErr)
-		}
-		if err := trigger(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(3 * time.Second)
-		wantStored(f.Cluster, "beside the old node", "new", "old", "shared/1", "web")
-
-		declareOld()
-		time.Sleep(3 * time.Second)
-		if err := trigger(); err != nil {
-			t.Fatal(err)
-		}
-		wantStored(f.Cluster, "after it has declared again", "new", "old", "shared/0", "web")
-		if err := old.Delete(ctx, "web"); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		rig.WantError(t, trigger(), chronos.ErrNotFound) // a person has deleted it
-		f.Stop("o")
-		time.Sleep(8 * time.Second)
-		wantStored(f.Cluster, "without it", "new", "shared/1")
-	})
-}
-
 // A node that was cut off finds its job retired, or removed.
 func TestJobReturnsWithItsNode(t *testing.T) {
 	t.Parallel()
@@ -407,70 +359,29 @@ func TestTriggerBringsARetiredJobBack(t *testing.T) {
 func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 	type before struct{ Order int }
 	type after struct{ Order string }
-	for _, level := range []uint32{5, 6} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "a", "b", "c")
-			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-				job := chronos.Job{ID: "charge"}
-				attempts := map[string]int{"c": 1, "none": 1}
-				if level < 6 {
-					job.Retry.MaxAttempts, attempts = 25, map[string]int{"c": 3, "none": 3}
-				}
-				chronos.Define(c.Nodes["a"], job, ignore[before])
-				if err := c.Nodes["b"].Handle("charge", chronos.JSON(ignore[before])); err != nil {
-					t.Fatal(err)
-				}
-				charge := chronos.Define(c.Nodes["c"], job, ignore[after])
-				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-				defer cancel()
-				// This one must run first: the others make a and b rest, and then chance would decide how often c gets it.
-				poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
-				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
-				if err = errors.Join(err, poisonErr, c.Nodes["c"].Sync(ctx)); err != nil {
-					t.Fatal(err)
-				}
-				for _, x := range items {
-					if x, err = c.Nodes["c"].Wait(ctx, x.ID); err != nil || x.Status != chronos.StatusSucceeded || x.Attempt > attempts["c"] || x.Error != "" {
-						t.Errorf("%s, %q (%v)", rig.RecordText(x), x.Error, err)
-					}
-				}
-				x, err := c.Nodes["c"].Wait(ctx, poison.ID)
-				if err != nil || x.Status != chronos.StatusFailed || x.Attempt != attempts["none"] || !strings.Contains(x.Error, "payload of charge is not a") {
-					t.Errorf("what no node can decode: %s, %q (%v)", rig.RecordText(x), x.Error, err)
-				}
-				if got := c.Nodes["c"].Status().Level; got != int(level) {
-					t.Errorf("level %d", got)
-				}
-			})
-		})
-	}
-}
-
-// Below level 6, it takes ordinary retries to reach the other nodes, and these pass over a node that rests. That node
-// may be the one that can decode the payload, so a second failure on another is not final.
-func TestUndecodablePayloadWaitsForARestingNode(t *testing.T) {
-	rig.PlayOlder(t, 5, "a", "b")
-	rig.PromptFollowers(t)
-	rig.InCluster(t, []string{"a", "b"}, func(t *testing.T, c *rig.Cluster) {
-		job := chronos.Job{ID: "charge", Retry: chronos.Retry{MaxAttempts: 25, Initial: 100 * time.Millisecond, NoJitter: true}}
-		numbers := chronos.Define(c.Nodes["a"], job, ignore[int])
-		texts := chronos.Define(c.Nodes["b"], job, ignore[string])
-		// Each text fails on a, the first node by name, and succeeds on b 100 ms later. After the third failure,
-		// a rests for 250 ms, which covers the number's first two attempts.
-		_, textsErr := texts.TriggerAll(t.Context(), []string{"1", "2", "3"}, nil)
-		x, err := numbers.Trigger(t.Context(), 7, chronos.TriggerRequest{})
-		if err = errors.Join(textsErr, err); err != nil {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		job := chronos.Job{ID: "charge"}
+		chronos.Define(c.Nodes["a"], job, ignore[before])
+		if err := c.Nodes["b"].Handle("charge", chronos.JSON(ignore[before])); err != nil {
 			t.Fatal(err)
 		}
-		if x, err = c.Nodes["a"].Wait(t.Context(), x.ID); err != nil {
+		charge := chronos.Define(c.Nodes["c"], job, ignore[after])
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		// This one must run first: the others make a and b rest, and then chance would decide how often c gets it.
+		poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
+		items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
+		if err = errors.Join(err, poisonErr, c.Nodes["c"].Sync(ctx)); err != nil {
 			t.Fatal(err)
 		}
-		var nodes []string
-		for _, attempt := range x.Attempts {
-			nodes = append(nodes, attempt.Node)
+		for _, x := range items {
+			if x, err = c.Nodes["c"].Wait(ctx, x.ID); err != nil || x.Status != chronos.StatusSucceeded || x.Attempt > 1 || x.Error != "" {
+				t.Errorf("%s, %q (%v)", rig.RecordText(x), x.Error, err)
+			}
 		}
-		if got := strings.Join(nodes, " "); x.Status != chronos.StatusSucceeded || got != "b b a" {
-			t.Errorf("%s after attempts on %s", rig.RecordText(x), got)
+		x, err := c.Nodes["c"].Wait(ctx, poison.ID)
+		if err != nil || x.Status != chronos.StatusFailed || x.Attempt != 1 || !strings.Contains(x.Error, "payload of charge is not a") {
+			t.Errorf("what no node can decode: %s, %q (%v)", rig.RecordText(x), x.Error, err)
 		}
 	})
 }

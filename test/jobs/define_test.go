@@ -440,20 +440,6 @@ func TestDeclareAndFuncCannotShareAnOwner(t *testing.T) {
 	})
 }
 
-func TestDefinedJobThatAMemberDoesNotKnow(t *testing.T) {
-	rig.PlayOlder(t, 4, "c")
-	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-		s := c.Nodes["a"]
-		place := nextLine()
-		chronos.Define(s, chronos.Job{ID: "new", RunAtStart: true}, noOrder)
-		s.Func("plain", chronos.Every(time.Hour), nothing)
-		rig.WantSame(t, "jobs", ownedJobs(t, s), []string{"plain=program"})
-		if err := c.EndRun("a"); err == nil || !strings.Contains(err.Error(), place) || !strings.Contains(err.Error(), `member "c"`) {
-			t.Errorf("Run: %v", err)
-		}
-	})
-}
-
 func TestTooManyFuncs(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A release is deployed while the scheduler is away from 00:15 to 01:05, and changes
@@ -224,37 +223,34 @@ func scheduleOf(t *testing.T, text string) chronos.Schedule {
 func TestEditInTheLookAheadOfADelay(t *testing.T) {
 	t.Parallel()
 	rig.PassesDays(t)
-	for _, level := range []uint32{raftfsm.Level2} {
-		for name, away := range map[string]time.Duration{"there": 0, "away": 2 * time.Hour} {
-			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
-				rig.PlayOlder(t, level, "node")
-				rig.OnDisk(t, chronos.Options{Node: "node"}, func(r *rig.Node) {
+	for name, away := range map[string]time.Duration{"there": 0, "away": 2 * time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			rig.OnDisk(t, chronos.Options{Node: "node"}, func(r *rig.Node) {
+				r.MustHandle(rig.Succeed)
+				job := chronos.Job{Schedule: chronos.After(3 * time.Hour)}
+				r.MustPut(job)
+				r.Start()
+				r.AdvanceTo("02:59:59")
+				time.Sleep(600 * time.Millisecond)
+				if r.Status().Assigned != 1 {
+					t.Fatal("nothing was fired ahead")
+				}
+				if away != 0 {
+					r.StopFor(away)
 					r.MustHandle(rig.Succeed)
-					job := chronos.Job{Schedule: chronos.After(3 * time.Hour)}
-					r.MustPut(job)
 					r.Start()
-					r.AdvanceTo("02:59:59")
-					time.Sleep(600 * time.Millisecond)
-					if r.Status().Assigned != 1 {
-						t.Fatal("nothing was fired ahead")
-					}
-					if away != 0 {
-						r.StopFor(away)
-						r.MustHandle(rig.Succeed)
-						r.Start()
-					}
-					job.Timeout = time.Hour
-					r.MustPut(job)
-					job.Timeout *= 2
-					r.MustPut(job)
-					r.AdvanceTo("08:30:00")
-					if away == 0 {
-						r.WantStarts("03:00:00 06:00:00")
-					} else {
-						r.WantStarts("04:59:59.600 07:59:59.600")
-					}
-				})
+				}
+				job.Timeout = time.Hour
+				r.MustPut(job)
+				job.Timeout *= 2
+				r.MustPut(job)
+				r.AdvanceTo("08:30:00")
+				if away == 0 {
+					r.WantStarts("03:00:00 06:00:00")
+				} else {
+					r.WantStarts("04:59:59.600 07:59:59.600")
+				}
 			})
-		}
+		})
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var billing = chronos.Job{Parallel: 2, Misfire: chronos.MisfireAll, Overlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 2}}
@@ -267,44 +266,38 @@ const logDelay = time.Millisecond // of rig.SlowLog
 
 // The failed bill keeps the record of the removed schedule, which must pass nothing on to the new one.
 func TestCustomerReturnsAfterEndGroup(t *testing.T) {
-	for _, level := range []uint32{raftfsm.Level8, raftfsm.Level} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			rig.PlayOlder(t, level, "n")
-			rig.InMemory(t, chronos.Options{Node: "n"}, func(n *rig.Node) {
-				r := customers{n}
-				r.MustPut(billing)
-				r.MustHandle(declineCard)
-				r.Start()
-				r.schedule(chronos.Cron("@yearly"), "stays")
-				r.runIntoDebt()
-				r.Must(r.PauseGroup(r.Ctx, "job", "a", "holiday"))
-				r.AdvanceTo("00:04:30")
-				r.Must(r.EndGroup(r.Ctx, "job", "a"))
-				r.AdvanceTo("00:08:30")
-				r.schedule(eachMinute, "a")
-				if next := r.read("a").NextDue; !next.Equal(rig.At("00:09:00")) {
-					r.T.Errorf("next due at %v", next)
-				}
-				r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed})))
-				r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", NeverRan: true})))
-				r.AdvanceTo("00:09:05")
-				r.wantCalls("00:09:00 a")
-			})
-		})
-	}
+	rig.InMemory(t, chronos.Options{Node: "n"}, func(n *rig.Node) {
+		r := customers{n}
+		r.MustPut(billing)
+		r.MustHandle(declineCard)
+		r.Start()
+		r.schedule(chronos.Cron("@yearly"), "stays")
+		r.runIntoDebt()
+		r.Must(r.PauseGroup(r.Ctx, "job", "a", "holiday"))
+		r.AdvanceTo("00:04:30")
+		r.Must(r.EndGroup(r.Ctx, "job", "a"))
+		r.AdvanceTo("00:08:30")
+		r.schedule(eachMinute, "a")
+		if next := r.read("a").NextDue; !next.Equal(rig.At("00:09:00")) {
+			r.T.Errorf("next due at %v", next)
+		}
+		r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed})))
+		r.Must(errOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", NeverRan: true})))
+		r.AdvanceTo("00:09:05")
+		r.wantCalls("00:09:00 a")
+	})
 }
 
-func TestEndGroupBesideOlderMember(t *testing.T) {
-	rig.PlayOlder(t, raftfsm.Level8, "old")
-	rig.InCluster(t, []string{"a", "b", "old"}, func(t *testing.T, c *rig.Cluster) {
+func TestEndGroupWithAHandlerOnAnotherNode(t *testing.T) {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		s := c.Nodes["a"]
 		r := customers{&rig.Node{T: t, Ctx: t.Context(), Scheduler: s}}
-		r.Must(c.Nodes["old"].Handle("hangs", func(ctx context.Context, _ chronos.Execution) error {
+		r.Must(c.Nodes["c"].Handle("hangs", func(ctx context.Context, _ chronos.Execution) error {
 			<-ctx.Done()
 			time.Sleep(300 * time.Millisecond) // a slow network delays its last call
 			return errors.Join(ctx.Err(), errOf(s.Trigger(r.Ctx, "job", chronos.TriggerRequest{Group: "a"})))
 		}))
-		c.Run("old")
+		c.Run("c")
 		c.MustPut(chronos.Job{ID: "job", Handler: "hangs"})
 		r.schedule(eachMinute, "a")
 		running := r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
@@ -319,9 +312,6 @@ func TestEndGroupBesideOlderMember(t *testing.T) {
 		}
 		if left, err := s.CancelGroup(r.Ctx, "job", "a"); left > 0 || err != nil {
 			t.Errorf("%d items are left, %v", left, err)
-		}
-		if level := s.Status().Level; level > 8 {
-			t.Errorf("the level is %d", level)
 		}
 	})
 }

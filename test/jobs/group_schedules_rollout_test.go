@@ -158,26 +158,6 @@ func TestEachNodeReportsTheSchedulesThatARollbackLeaves(t *testing.T) {
 	})
 }
 
-func TestScheduleNamesTheNodeThatIsTooOld(t *testing.T) {
-	upgrade := rig.PlayOlder(t, 6, "elder")
-	rig.InCluster(t, []string{"a", "b", "elder"}, func(t *testing.T, c *rig.Cluster) {
-		job := code{"job"}.define(c.Nodes["a"])["job"]
-		_, err := job.Schedule(t.Context(), "ada", chronos.Every(time.Minute), order{})
-		if !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "elder") {
-			t.Errorf("beside an older node: %v", err)
-		}
-		if err := job.Unschedule(t.Context(), "ada"); err != nil {
-			t.Error(err)
-		}
-		c.Close("elder")
-		upgrade("elder")
-		c.Open("elder")
-		c.Run("elder")
-		time.Sleep(5 * time.Second)
-		scheduleEachMinute(t, c.Nodes["a"], "ada")
-	})
-}
-
 // A copy from a mistyped job must not pass for complete.
 func TestSchedulesOfAMissingJobAreNotFound(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

@@ -30,18 +30,13 @@ func readAfter(r *rig.Node, cursor string) (kinds map[chronos.EventKind]int, las
 	}
 }
 
-// What retention, a lower feature level or Restore keeps from a reader is a gap, never silence.
+// What retention or Restore keeps from a reader is a gap, never silence.
 func TestEventGaps(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+	rig.OnDisk(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.Start()
-		before := r.Events(r.Ctx)
 		r.MustPut(chronos.Job{})
-		if kinds, _ := readAfter(r, (<-before).Cursor); kinds[chronos.EventGap] != 1 || len(kinds) != 1 {
-			t.Errorf("below feature level 4: %v", kinds)
-		}
-		r.MustPut(chronos.Job{ID: "new", PauseAfterFailures: 1})
 		_, start := readAfter(r, "")
 		for range 10 {
 			r.MustTrigger("job", chronos.TriggerRequest{})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A backlog is a way in which the due triggers of a job wait, so that one runs at a time.
@@ -230,21 +229,6 @@ func TestHeldExecutionsMissTheirStartDeadline(t *testing.T) {
 		if x := r.MustExecution(ids[2]); x.Status != chronos.StatusMissed || x.Reason != chronos.ReasonDeadline {
 			t.Error(rig.RecordText(x))
 		}
-	})
-}
-
-// Older releases in the cluster do not hold anything, and all nodes must act alike.
-func TestPauseHoldsNothingBelowLevel5(t *testing.T) {
-	rig.AdjustRaft(t, func(cfg *raftfsm.Config) { cfg.MaxLevel = raftfsm.Level4 })
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustHandle(rig.Busy(time.Second))
-		r.Start()
-		r.MustPut(chronos.Job{})
-		triggerMany(r, 3, chronos.TriggerRequest{At: rig.At("00:01:00")})
-		r.AdvanceTo("00:01:00.5")
-		r.Must(r.Pause(r.Ctx, "job", ""))
-		r.AdvanceTo("00:03:00")
-		wantInOrder(r, 3)
 	})
 }
 

@@ -9,15 +9,13 @@ import (
 )
 
 // A pause with an end is over at that time, also if nothing ran when it came.
-//
-//nolint:staticcheck // the deprecated call keeps working
 func TestPauseUntil(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute)})
 		r.Start()
 		r.AdvanceTo("00:01:30")
-		r.Must(r.PauseUntil(chronos.WithActor(r.Ctx, "ann"), "job", rig.At("00:03:30"), "deployment"))
+		r.Must(r.PauseWith(chronos.WithActor(r.Ctx, "ann"), "job", chronos.PauseOptions{Until: rig.At("00:03:30"), Note: "deployment"}))
 		st := r.MustGet("job").State
 		if !st.Paused || !st.PausedUntil.Equal(rig.At("00:03:30")) || st.PausedBy != "ann" || st.PauseNote != "deployment" {
 			t.Errorf("state %+v", st)
@@ -30,7 +28,7 @@ func TestPauseUntil(t *testing.T) {
 		if st := r.MustGet("job").State; st.Paused || !st.PausedUntil.IsZero() {
 			t.Errorf("state %+v", st)
 		}
-		r.Must(r.PauseUntil(r.Ctx, "job", rig.At("00:06:30"), ""))
+		r.Must(r.PauseWith(r.Ctx, "job", chronos.PauseOptions{Until: rig.At("00:06:30")}))
 		r.StopFor(3 * time.Minute) // the end comes meanwhile
 		r.MustHandle(rig.Succeed)
 		r.Start()
@@ -40,17 +38,15 @@ func TestPauseUntil(t *testing.T) {
 }
 
 // The newest call decides how long a job is paused.
-//
-//nolint:staticcheck // the deprecated call keeps working
 func TestPauseUntilReplaced(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		for _, id := range []string{"longer", "forever", "resumed", "edited"} {
 			r.MustPut(chronos.Job{ID: id, Schedule: chronos.Every(time.Minute)})
-			r.Must(r.PauseUntil(r.Ctx, id, rig.At("00:01:30"), "first"))
+			r.Must(r.PauseWith(r.Ctx, id, chronos.PauseOptions{Until: rig.At("00:01:30"), Note: "first"}))
 		}
 		r.Start()
-		r.Must(r.PauseUntil(r.Ctx, "longer", rig.At("00:02:30"), "second"))
+		r.Must(r.PauseWith(r.Ctx, "longer", chronos.PauseOptions{Until: rig.At("00:02:30"), Note: "second"}))
 		r.Must(r.Pause(r.Ctx, "forever", "second"))
 		r.Must(r.Resume(r.Ctx, "resumed"))
 		r.Must(r.Pause(r.Ctx, "resumed", "second"))
@@ -65,9 +61,8 @@ func TestPauseUntilReplaced(t *testing.T) {
 		if r.MustGet("longer").State.Paused || !r.MustGet("forever").State.Paused {
 			t.Error("the newest call did not count")
 		}
-		rig.WantError(t, r.PauseUntil(r.Ctx, "longer", rig.At("00:03:30"), ""), chronos.ErrInvalid)
-		rig.WantError(t, r.PauseUntil(r.Ctx, "longer", time.Time{}, ""), chronos.ErrInvalid)
-		rig.WantError(t, r.PauseUntil(r.Ctx, "none", rig.At("01:00:00"), ""), chronos.ErrNotFound)
+		rig.WantError(t, r.PauseWith(r.Ctx, "longer", chronos.PauseOptions{Until: rig.At("00:03:30")}), chronos.ErrInvalid)
+		rig.WantError(t, r.PauseWith(r.Ctx, "none", chronos.PauseOptions{Until: rig.At("01:00:00")}), chronos.ErrNotFound)
 	})
 }
 

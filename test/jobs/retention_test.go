@@ -36,7 +36,7 @@ func TestRetentionByCount(t *testing.T) {
 
 func TestRetentionByAge(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(10 * time.Minute)})
 		r.MustPut(chronos.Job{ID: "all", Schedule: chronos.Every(10 * time.Minute), Retention: chronos.Retention{Age: -1}})
@@ -196,34 +196,27 @@ func TestRetentionOfVersions(t *testing.T) {
 	})
 }
 
-// A temporary key keeps a result of a busy job for 15 minutes. Below feature level 6, it is a key like any other, and does
-// not raise the level.
+// A temporary key keeps a result of a busy job for 15 minutes.
 func TestTemporaryKeys(t *testing.T) {
 	t.Parallel()
 	opts := chronos.Options{Retention: chronos.Retention{Count: 10}}
-	test := func(wantLeft int) func(r *rig.Node) {
-		return func(r *rig.Node) {
-			r.MustHandle(rig.Succeed)
-			r.MustPut(chronos.Job{Overlap: chronos.OverlapAllowAll})
-			r.Start()
-			level, requests := r.Status().Level, make([]chronos.TriggerRequest, 100)
-			for i := range requests {
-				requests[i].Key = fmt.Sprint(chronos.TemporaryKeyPrefix, i)
-			}
-			_, err := r.TriggerAll(r.Ctx, "job", requests)
-			r.Must(err)
-			time.Sleep(14*time.Minute + 50*time.Second)
-			if x := r.MustTrigger("job", requests[0]); !x.Duplicate || r.CountRecords("job") != 100 {
-				r.T.Errorf("%d records are left, and the first key finds %+v", r.CountRecords("job"), x)
-			}
-			time.Sleep(2 * time.Minute)
-			if n := r.CountRecords("job"); n != wantLeft || r.Status().Level != level {
-				r.T.Errorf("%d records are left at level %d, want %d at level %d", n, r.Status().Level, wantLeft, level)
-			}
+	rig.InMemory(t, opts, func(r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		r.MustPut(chronos.Job{Overlap: chronos.OverlapAllowAll})
+		r.Start()
+		requests := make([]chronos.TriggerRequest, 100)
+		for i := range requests {
+			requests[i].Key = fmt.Sprint(chronos.TemporaryKeyPrefix, i)
 		}
-	}
-	rig.InMemory(t, opts, test(10))
-	opts.Node = "old"
-	rig.PlayOlder(t, 5, opts.Node)
-	rig.InMemory(t, opts, test(100))
+		_, err := r.TriggerAll(r.Ctx, "job", requests)
+		r.Must(err)
+		time.Sleep(14*time.Minute + 50*time.Second)
+		if x := r.MustTrigger("job", requests[0]); !x.Duplicate || r.CountRecords("job") != 100 {
+			r.T.Errorf("%d records are left, and the first key finds %+v", r.CountRecords("job"), x)
+		}
+		time.Sleep(2 * time.Minute)
+		if n := r.CountRecords("job"); n != 10 {
+			r.T.Errorf("%d records are left, want 10", n)
+		}
+	})
 }

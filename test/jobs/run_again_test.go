@@ -11,7 +11,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // failBefore returns a handler that fails until a time, as in rig.At.
@@ -37,15 +36,12 @@ func wantRedriven(r *rig.Node, id, payload string) {
 	}
 }
 
-// level4AtFirst has a scheduler on disk use feature level 4, until upgrade restarts it and raises the level.
-func level4AtFirst(t *testing.T) (upgrade func(r *rig.Node)) {
-	level := raftfsm.Level4
-	rig.AdjustRaft(t, func(cfg *raftfsm.Config) { cfg.MaxLevel = level })
+// format4AtFirst has a scheduler store format 4, until upgrade restarts it.
+func format4AtFirst(t *testing.T) (upgrade func(r *rig.Node)) {
+	end := rig.StoreOldFormat(t, 4)
 	return func(r *rig.Node) {
-		level = raftfsm.Level5
+		end()
 		r.StopFor(time.Second)
-		r.MustPut(chronos.Job{ID: "raises"})
-		r.Must(r.PauseWith(r.Ctx, "raises", chronos.PauseOptions{HoldAll: true}))
 	}
 }
 
@@ -73,8 +69,8 @@ func TestRedriveRunsATriggerThatNeverRan(t *testing.T) {
 }
 
 // Its record does not say whether it had a payload, so it might run with that of the job.
-func TestRedriveRefusesATriggerSkippedBelowLevel5(t *testing.T) {
-	upgrade := level4AtFirst(t)
+func TestRedriveRefusesATriggerSkippedInFormat4(t *testing.T) {
+	upgrade := format4AtFirst(t)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
 		ids := triggerMany(r, 2, chronos.TriggerRequest{})
@@ -87,8 +83,8 @@ func TestRedriveRefusesATriggerSkippedBelowLevel5(t *testing.T) {
 func TestRedriveRunsWhatARestoreHasEnded(t *testing.T) {
 	var backup bytes.Buffer
 	var ids []string
-	t.Run("an older release writes the backup", func(t *testing.T) {
-		level4AtFirst(t)
+	t.Run("a backup of format 4", func(t *testing.T) {
+		format4AtFirst(t)
 		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 			r.MustPut(chronos.Job{})
 			ids = slices.Concat(triggerMany(r, 1, chronos.TriggerRequest{}), triggerMany(r, 1, chronos.TriggerRequest{At: rig.At("00:01:00")}))
@@ -231,7 +227,7 @@ func TestDeleteCountsRemindersThatAreDue(t *testing.T) {
 }
 
 func TestFailedItemsOutlastNewerSuccesses(t *testing.T) {
-	upgrade := level4AtFirst(t)
+	upgrade := format4AtFirst(t)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.Start()

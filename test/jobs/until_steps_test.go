@@ -10,7 +10,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A boxShop has one box due at 00:01, whose handler does something first, packs for a minute, and ships.
@@ -99,8 +98,6 @@ func TestFindingNamesARunThatUntilHasHalved(t *testing.T) {
 		}
 	}
 	inBoxShop(t, "", charge, test)
-	inBoxShop(t, "a", charge, test)
-	rig.PlayOlder(t, raftfsm.Level8, "n")
 	inBoxShop(t, "a", charge, test)
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A subscriber has the schedule of a group, or without a group that of the job.
@@ -66,7 +65,7 @@ func withSubscriber(t *testing.T, group string, test func(r subscriber)) {
 }
 
 func TestUntilEndsLaterRetries(t *testing.T) {
-	test := func(r subscriber) {
+	withSubscribers(t, func(r subscriber) {
 		r.AdvanceTo("00:01:09")
 		time.Sleep(900 * time.Millisecond) // the node may have the retry already
 		r.endAt("00:00:59")
@@ -81,10 +80,7 @@ func TestUntilEndsLaterRetries(t *testing.T) {
 		if len(r.Calls()) != 1 {
 			r.T.Errorf("a redrive by ID makes %d calls", len(r.Calls()))
 		}
-	}
-	withSubscribers(t, test)
-	rig.PlayOlder(t, raftfsm.Level8, "n")
-	withSubscribers(t, test)
+	})
 }
 
 func TestUntilKeepsItsLastDueTime(t *testing.T) {
@@ -395,16 +391,4 @@ func TestFindingRedrivesNoBillOfCustomerWhoHasLeft(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A member of the previous release must compute the same state.
-func TestUntilLeavesNoLapseAtLevel8(t *testing.T) {
-	rig.PlayOlder(t, raftfsm.Level8, "n")
-	withSubscriber(t, "a", func(r subscriber) {
-		r.missBills()
-		r.endAt("00:00:59")
-		r.AdvanceTo("00:04:30")
-		r.set(eachMinute)
-		r.wantRedriven(failedBills, 1)
-	})
 }

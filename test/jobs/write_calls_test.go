@@ -13,7 +13,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A writeCall is a call that changes the state. The tests in write_path_test.go put each one through
@@ -22,8 +21,7 @@ type writeCall struct {
 	name    string
 	prepare func(f *fixture) // adds to the fixture what only this call needs; may be nil
 	call    func(ctx context.Context, f *fixture) error
-	level   uint32 // the feature level that call needs, 0 if any will do
-	// refused is a variant that needs a level, too, but fails with refusal. It gets a fixture without prepare.
+	// refused is a variant that fails with refusal. It gets a fixture without prepare.
 	refused func(ctx context.Context, f *fixture) error
 	refusal error
 	blank   bool // it needs a scheduler without jobs
@@ -32,12 +30,12 @@ type writeCall struct {
 var writeCalls = []writeCall{
 	{name: "Put", call: func(ctx context.Context, f *fixture) error { return errOf(f.Put(ctx, f.newJob("new"))) }},
 	{
-		name: "Put with a new field", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "Put with a version", refusal: chronos.ErrConflict,
 		call:    func(ctx context.Context, f *fixture) error { return errOf(f.Put(ctx, f.queueJob("job", 2))) },
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.Put(ctx, f.queueJob("job", 1))) },
 	},
 	{
-		name: "PutAll", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "PutAll", refusal: chronos.ErrConflict,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.PutAll(ctx, []chronos.Job{f.newJob("new"), f.queueJob("job", 0)}))
 		},
@@ -54,7 +52,7 @@ var writeCalls = []writeCall{
 		return errOf(f.PutAll(ctx, jobs))
 	}},
 	{
-		name: "Declare", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "Declare", refusal: chronos.ErrConflict,
 		prepare: func(f *fixture) { f.must(errOf(f.Declare(f.ctx, f.name, []chronos.Job{f.newJob("old")}))) },
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.Declare(ctx, f.name, []chronos.Job{f.queueJob("new", 0)}))
@@ -65,7 +63,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "Schedule", level: raftfsm.Level7, refusal: chronos.ErrNotFound,
+		name: "Schedule", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.Schedule(ctx, f.id("job"), "a", chronos.At(nextWeek), nil))
 		},
@@ -74,12 +72,12 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "Unschedule", level: raftfsm.Level7,
+		name:    "Unschedule",
 		prepare: func(f *fixture) { f.must(errOf(f.Schedule(f.ctx, f.id("job"), "a", chronos.At(nextWeek), nil))) },
 		call:    func(ctx context.Context, f *fixture) error { return f.Unschedule(ctx, f.id("job"), "a") },
 	},
 	{
-		name: "EndGroup", level: raftfsm.Level7,
+		name:    "EndGroup",
 		prepare: func(f *fixture) { f.must(errOf(f.Schedule(f.ctx, f.id("job"), "a", chronos.At(nextWeek), nil))) },
 		call:    func(ctx context.Context, f *fixture) error { return f.EndGroup(ctx, f.id("job"), "a") },
 	},
@@ -94,14 +92,18 @@ var writeCalls = []writeCall{
 		call: func(ctx context.Context, f *fixture) error { return f.Delete(ctx, f.id("job")) },
 	},
 	{name: "Pause", call: func(ctx context.Context, f *fixture) error { return f.Pause(ctx, f.id("job"), "") }},
-	//nolint:staticcheck // the deprecated call keeps working
+
 	{
-		name: "PauseUntil", level: raftfsm.Level4, refusal: chronos.ErrNotFound,
-		call:    func(ctx context.Context, f *fixture) error { return f.PauseUntil(ctx, f.id("job"), nextWeek, "") },
-		refused: func(ctx context.Context, f *fixture) error { return f.PauseUntil(ctx, f.id("none"), nextWeek, "") },
+		name: "PauseWith an end", refusal: chronos.ErrNotFound,
+		call: func(ctx context.Context, f *fixture) error {
+			return f.PauseWith(ctx, f.id("job"), chronos.PauseOptions{Until: nextWeek})
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return f.PauseWith(ctx, f.id("none"), chronos.PauseOptions{Until: nextWeek})
+		},
 	},
 	{
-		name: "PauseWith", level: raftfsm.Level5, refusal: chronos.ErrNotFound,
+		name: "PauseWith", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return f.PauseWith(ctx, f.id("job"), chronos.PauseOptions{HoldAll: true})
 		},
@@ -113,7 +115,7 @@ var writeCalls = []writeCall{
 		return errOf(f.PauseAllWith(ctx, f.selector(), chronos.PauseOptions{Note: "maintenance"}))
 	}},
 	{
-		name: "SkipRun", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "SkipRun", refusal: chronos.ErrConflict,
 		call:    func(ctx context.Context, f *fixture) error { return f.SkipRun(ctx, f.id("job"), f.nextDue) },
 		refused: func(ctx context.Context, f *fixture) error { return f.SkipRun(ctx, f.id("job"), nextWeek) },
 	},
@@ -124,7 +126,7 @@ var writeCalls = []writeCall{
 		return errOf(f.Trigger(ctx, f.id("job"), chronos.TriggerRequest{}))
 	}},
 	{
-		name: "Trigger with a time", level: raftfsm.Level4, refusal: chronos.ErrNotFound,
+		name: "Trigger with a time", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.Trigger(ctx, f.id("job"), chronos.TriggerRequest{At: nextWeek}))
 		},
@@ -133,7 +135,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "Trigger with Unique", level: raftfsm.Level7, refusal: chronos.ErrNotFound,
+		name: "Trigger with Unique", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.Trigger(ctx, f.id("job"), chronos.TriggerRequest{Group: "a", Unique: true}))
 		},
@@ -142,7 +144,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "TriggerAll", level: raftfsm.Level5, refusal: chronos.ErrNotFound,
+		name: "TriggerAll", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.TriggerAll(ctx, f.id("job"), []chronos.TriggerRequest{{}, {Group: "a"}, {Group: "a", Replace: true, At: nextWeek}}))
 		},
@@ -151,13 +153,13 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "MoveTrigger", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "MoveTrigger", refusal: chronos.ErrConflict,
 		prepare: func(f *fixture) { f.pending = f.trigger(chronos.TriggerRequest{At: nextWeek.Add(time.Hour)}) },
 		call:    func(ctx context.Context, f *fixture) error { return errOf(f.MoveTrigger(ctx, f.pending, nextWeek)) },
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.MoveTrigger(ctx, f.canceled, nextWeek)) },
 	},
 	{
-		name: "CancelTrigger", level: raftfsm.Level4, refusal: chronos.ErrNotFound,
+		name: "CancelTrigger", refusal: chronos.ErrNotFound,
 		call:    func(ctx context.Context, f *fixture) error { return f.CancelTrigger(ctx, f.pending) },
 		refused: func(ctx context.Context, f *fixture) error { return f.CancelTrigger(ctx, f.pending+"0") },
 	},
@@ -165,7 +167,7 @@ var writeCalls = []writeCall{
 	{name: "Terminate", call: func(ctx context.Context, f *fixture) error { return f.Terminate(ctx, f.pending) }},
 	{name: "Redrive", call: func(ctx context.Context, f *fixture) error { return errOf(f.Redrive(ctx, f.canceled)) }},
 	{
-		name: "RedriveWith", level: raftfsm.Level4, refusal: chronos.ErrConflict,
+		name: "RedriveWith", refusal: chronos.ErrConflict,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.RedriveWith(ctx, f.canceled, chronos.RedriveOptions{StartOver: true}))
 		},
@@ -174,7 +176,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "RedriveWith FailedSteps", level: raftfsm.Level9, refusal: chronos.ErrConflict,
+		name: "RedriveWith FailedSteps", refusal: chronos.ErrConflict,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.RedriveWith(ctx, f.canceled, chronos.RedriveOptions{FailedSteps: true}))
 		},
@@ -186,37 +188,37 @@ var writeCalls = []writeCall{
 		return errOf(f.CancelAll(ctx, chronos.Query{Job: f.id("job")}))
 	}},
 	{
-		name: "RedriveAll", level: raftfsm.Level5, refusal: chronos.ErrInvalid,
+		name: "RedriveAll", refusal: chronos.ErrInvalid,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.RedriveAll(ctx, chronos.Query{Job: f.id("job")}))
 		},
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.RedriveAll(ctx, chronos.Query{})) },
 	},
 	{
-		name: "DismissAll", level: raftfsm.Level7, refusal: chronos.ErrInvalid,
+		name: "DismissAll", refusal: chronos.ErrInvalid,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.DismissAll(ctx, chronos.Query{Job: f.id("job")}))
 		},
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.DismissAll(ctx, chronos.Query{})) },
 	},
 	{
-		name: "PauseGroup", level: raftfsm.Level6, refusal: chronos.ErrNotFound,
+		name: "PauseGroup", refusal: chronos.ErrNotFound,
 		call:    func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("job"), "a", "") },
 		refused: func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("none"), "a", "") },
 	},
 	{
-		name: "ResumeGroup", level: raftfsm.Level6,
+		name:    "ResumeGroup",
 		prepare: func(f *fixture) { f.must(f.PauseGroup(f.ctx, f.id("job"), "a", "")) },
 		call:    func(ctx context.Context, f *fixture) error { return f.ResumeGroup(ctx, f.id("job"), "a") },
 	},
 	{
-		name: "Erase", level: raftfsm.Level6, refusal: chronos.ErrInvalid,
+		name: "Erase", refusal: chronos.ErrInvalid,
 		prepare: func(f *fixture) { f.trigger(chronos.TriggerRequest{Group: f.id("a")}) },
 		call:    func(ctx context.Context, f *fixture) error { return errOf(f.Erase(ctx, f.id("a"))) },
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.Erase(ctx, "")) },
 	},
 	{
-		name: "DeleteWith that erases", level: raftfsm.Level6, refusal: chronos.ErrNotFound,
+		name: "DeleteWith that erases", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return f.DeleteWith(ctx, f.id("job"), chronos.DeleteOptions{Erase: true})
 		},
@@ -225,7 +227,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "CancelGroup", level: raftfsm.Level5,
+		name:    "CancelGroup",
 		prepare: func(f *fixture) { f.trigger(chronos.TriggerRequest{Group: "a"}) },
 		call:    func(ctx context.Context, f *fixture) error { return errOf(f.CancelGroup(ctx, f.id("job"), "a")) },
 	},
@@ -233,7 +235,7 @@ var writeCalls = []writeCall{
 		return errOf(f.Backfill(ctx, f.id("job"), lastDays(300)))
 	}},
 	{
-		name: "StartBackfill", level: raftfsm.Level4, refusal: chronos.ErrNotFound,
+		name: "StartBackfill", refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.StartBackfill(ctx, f.id("job"), lastDays(3)))
 		},
@@ -242,7 +244,7 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
-		name: "CancelBackfill", level: raftfsm.Level4,
+		name: "CancelBackfill",
 		prepare: func(f *fixture) {
 			req := lastDays(3)
 			req.Key = "key"
@@ -263,7 +265,7 @@ var writeCalls = []writeCall{
 		call: func(ctx context.Context, f *fixture) error { return f.lock.Unlock(ctx) },
 	},
 	{
-		name: "Restore", level: raftfsm.Level, refusal: chronos.ErrConflict, blank: true, // the level of the backup
+		name: "Restore", refusal: chronos.ErrConflict, blank: true,
 		call:    func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 		refused: func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 	},
@@ -331,7 +333,7 @@ func (f *fixture) newJob(job string) chronos.Job {
 	return chronos.Job{ID: f.id(job), Handler: "absent", Schedule: chronos.Cron("0 23 * * *"), Overlap: chronos.OverlapAllowAll, Labels: f.selector()}
 }
 
-// queueJob returns a job that needs feature level 4, and expects a version.
+// queueJob returns a job that expects a version.
 func (f *fixture) queueJob(job string, version uint64) chronos.Job {
 	out := f.newJob(job)
 	out.Overlap, out.Version = chronos.OverlapQueue, version

@@ -160,24 +160,25 @@ func TestWriteOnFullDisk(t *testing.T) {
 	})
 }
 
-// A call raises the feature level only if it needs it and takes effect, because that ends the time in
-// which a user can go back to the older release.
-func TestWriteAtOlderLevel(t *testing.T) {
+// No call raises the feature level without a need, because that ends the time in which a user can go back to the
+// previous release.
+func TestWriteKeepsTheLevel(t *testing.T) {
 	t.Parallel()
 	eachWriteCall(t, func(t *testing.T, c writeCall) {
-		rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-			f := newFixture(r.T, r.Scheduler, "accepted", c)
-			r.Must(c.call(r.Ctx, f))
-			if got, want := r.Status().Level, int(max(c.level, raftfsm.Level2)); got != want {
-				r.T.Errorf("level %d, want %d", got, want)
+		rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, _ *rig.NextRelease) {
+			r.Must(c.call(r.Ctx, newFixture(r.T, r.Scheduler, "accepted", c)))
+			if got := r.Status().Level; got != int(raftfsm.Level) {
+				r.T.Errorf("level %d", got)
 			}
 		})
 	})
 }
 
-// wantRefusalsKeepLevel2 makes each call that is refused and would need a higher level.
-func wantRefusalsKeepLevel2(t *testing.T, s *chronos.Scheduler) {
+// wantRefusalsKeepTheLevel makes each call that is refused while it needs the next level.
+func wantRefusalsKeepTheLevel(t *testing.T, s *chronos.Scheduler, next *rig.NextRelease) {
 	f := newFixture(t, s, "refused", writeCall{})
+	next.Require("Future")
+	defer next.Require("")
 	before := f.state()
 	for _, c := range writeCalls {
 		if c.refused == nil {
@@ -186,7 +187,7 @@ func wantRefusalsKeepLevel2(t *testing.T, s *chronos.Scheduler) {
 		if err := c.refused(f.ctx, f); !errors.Is(err, c.refusal) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.refusal)
 		}
-		if got, level := f.state(), s.Status().Level; got != before || level != int(raftfsm.Level2) {
+		if got, level := f.state(), s.Status().Level; got != before || level != int(raftfsm.Level) {
 			t.Fatalf("%s was refused, and left level %d and\n%s", c.name, level, got)
 		}
 	}
@@ -194,83 +195,63 @@ func wantRefusalsKeepLevel2(t *testing.T, s *chronos.Scheduler) {
 
 func TestRefusedWriteKeepsTheLevel(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) { wantRefusalsKeepLevel2(r.T, r.Scheduler) })
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) { wantRefusalsKeepTheLevel(r.T, r.Scheduler, next) })
 }
 
 // Only the node that takes a call rehearses its command, so a trace of that would make it diverge.
 func TestRehearsalLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	names := []string{"a", "b", "c"}
-	upgrade := rig.PlayOlder(t, raftfsm.Level2, names...)
+	next := rig.PlayNext(t)
 	rig.InCluster(t, names, func(t *testing.T, c *rig.Cluster) {
-		time.Sleep(5 * time.Second) // the cluster reaches level 2
 		for _, name := range names {
 			c.Close(name)
-			upgrade(name)
+			next.Install(name)
 			c.Open(name)
 		}
 		time.Sleep(5 * time.Second)
 		s := c.Nodes[c.Follower()]
-		wantRefusalsKeepLevel2(t, s)
+		wantRefusalsKeepTheLevel(t, s, next)
 		f := newFixture(t, s, "accepted", writeCall{})
+		next.Require("TriggerRequest.Future")
 		f.trigger(chronos.TriggerRequest{At: nextWeek})
 		time.Sleep(5 * time.Second) // the members compare their states
 		for name, node := range c.Nodes {
 			job, err := node.Get(f.ctx, f.id("job"))
-			if status := node.Status(); err != nil || job.State.Triggers != 1 || status.Err != nil || status.Level != int(raftfsm.Level4) {
+			if status := node.Status(); err != nil || job.State.Triggers != 1 || status.Err != nil || status.Level != int(rig.NextLevel) {
 				t.Errorf("%s: %d triggers (%v) at level %d; stopped by %v", name, job.State.Triggers, err, status.Level, status.Err)
 			}
 		}
 	})
 }
 
-func TestWriteAtOlderLevelOnFullDisk(t *testing.T) {
+func TestWriteThatNeedsTheNextLevelOnFullDisk(t *testing.T) {
 	t.Parallel()
 	full, node := rig.FullDisks(t), "one"
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) {
 		f := newFixture(r.T, r.Scheduler, "full", writeCall{})
+		next.Require("PauseOptions.Future")
 		full.Store(&node)
 		defer full.Store(nil)
 		time.Sleep(10 * time.Second)
-		if err := f.PauseWith(r.Ctx, f.id("job"), chronos.PauseOptions{Until: nextWeek}); !errors.Is(err, chronos.ErrDiskFull) || r.Status().Level != int(raftfsm.Level2) {
+		if err := f.PauseWith(r.Ctx, f.id("job"), chronos.PauseOptions{Until: nextWeek}); !errors.Is(err, chronos.ErrDiskFull) || r.Status().Level != int(raftfsm.Level) {
 			r.T.Errorf("%v at level %d", err, r.Status().Level)
-		}
-	})
-}
-
-// The jobs of a list that are refused do not keep the level from the others, nor do they use it.
-func TestDeclareWithRefusedJobsAtOlderLevel(t *testing.T) {
-	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		f := newFixture(r.T, r.Scheduler, "list", writeCall{})
-		var outdated []chronos.Job
-		for i := range 1_500 {
-			outdated = append(outdated, f.queueJob(fmt.Sprint(i), 7))
-		}
-		for _, tc := range []struct {
-			last  chronos.Job
-			level uint32
-		}{{f.newJob("plain"), raftfsm.Level2}, {f.queueJob("queue", 0), raftfsm.Level4}} {
-			declared, err := f.Declare(r.Ctx, "owner", append(outdated, tc.last))
-			var failed *chronos.DeclareError
-			if !errors.As(err, &failed) || len(failed.Jobs) != len(outdated) || len(declared.Added) != 1 || r.Status().Level != int(tc.level) {
-				r.T.Errorf("with %s: %v at level %d: %.200v", tc.last.ID, declared, r.Status().Level, err)
-			}
 		}
 	})
 }
 
 func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
 	t.Parallel()
-	rig.PlayOlder(t, raftfsm.Level2, "one")
+	next := rig.PlayNext(t)
 	rig.InMemory(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
 		f := newFixture(r.T, r.Scheduler, "older", writeCall{})
+		next.Require("Future")
 		before := f.state()
 		for _, c := range writeCalls {
 			if c.refused == nil || c.blank { // a scheduler with jobs refuses a Restore first
 				continue
 			}
-			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), fmt.Sprint("needs feature level ", c.level)) {
+			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), fmt.Sprint("needs feature level ", rig.NextLevel)) {
 				r.T.Errorf("%s: %v", c.name, err)
 			}
 			if got := f.state(); got != before {

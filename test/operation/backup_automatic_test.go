@@ -186,46 +186,35 @@ func TestUsedSchedulerRestoresNothing(t *testing.T) {
 	})
 }
 
-// A node that joins a new cluster restores only if all members can, and if the cluster is still unused then.
+// A node that joins a new cluster restores only if the cluster is still unused then.
 func TestJoiningNodeMustNotRestore(t *testing.T) {
 	t.Parallel()
 	rig.PromptFollowers(t)
 	s := newShelf()
 	rig.InMemory(t, backedUpTo(s, &logbook{}), func(r *rig.Node) { r.MustPut(chronos.Job{}) })
 	s.fail(shelfFaults{slow: true})
-	for _, older := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			c := rig.NewCluster(t, "a")
-			c.Change = func(o *chronos.Options) {
-				if o.InMemory, o.Dir, o.Cluster.JoinTimeout = true, "", 5*time.Second; o.Node == "b" {
-					o.Cluster.Worker, o.Backups = true, &chronos.Backups{Store: s, Restore: &carryOn, ReadOnly: true}
-				}
+	synctest.Test(t, func(t *testing.T) {
+		c := rig.NewCluster(t, "a")
+		c.Change = func(o *chronos.Options) {
+			if o.InMemory, o.Dir, o.Cluster.JoinTimeout = true, "", 5*time.Second; o.Node == "b" {
+				o.Cluster.Worker, o.Backups = true, &chronos.Backups{Store: s, Restore: &carryOn, ReadOnly: true}
 			}
-			if older {
-				rig.PlayOlder(t, 4, "a")
-			}
-			c.Open("a")
-			defer c.CloseAll()
-			c.Names = append(c.Names, "b")
-			if older {
-				if _, err := rig.New(t, c.Options("b")); err == nil || !strings.Contains(err.Error(), `member "a"`) {
-					t.Errorf("next to an older member: %v", err)
-				}
-				return
-			}
-			var opening sync.WaitGroup
-			lists := s.count(&s.lists)
-			opening.Go(func() { c.Open("b") })
-			for s.count(&s.lists) == lists {
-				time.Sleep(100 * time.Millisecond)
-			}
-			if _, err := c.Nodes["a"].TryLock(t.Context(), "migration"); err != nil {
-				t.Error(err)
-			}
-			opening.Wait()
-			wantJobs(t, c.Nodes["b"])
-		})
-	}
+		}
+		c.Open("a")
+		defer c.CloseAll()
+		c.Names = append(c.Names, "b")
+		var opening sync.WaitGroup
+		lists := s.count(&s.lists)
+		opening.Go(func() { c.Open("b") })
+		for s.count(&s.lists) == lists {
+			time.Sleep(100 * time.Millisecond)
+		}
+		if _, err := c.Nodes["a"].TryLock(t.Context(), "migration"); err != nil {
+			t.Error(err)
+		}
+		opening.Wait()
+		wantJobs(t, c.Nodes["b"])
+	})
 }
 
 // TestBackupsOfACopy: a copy of production that was not made read-only removes none of production's backups,

@@ -26,45 +26,38 @@ func wantLevel(t *testing.T, s *chronos.Scheduler, want uint32, when string) {
 	}
 }
 
-// restartAs closes a scheduler and opens its directory with a program that knows a level.
-func restartAs(r *rig.Node, level uint32) {
-	r.T.Helper()
-	r.Stop()
-	upgrade := rig.PlayOlder(r.T, level, "one")
-	r.Open()
-	upgrade("one")
-}
-
 // For a week after an upgrade the older program opens the directory again; then the
 // newer one uses what it knows.
 func TestOneNodeGoesBackWithinAWeek(t *testing.T) {
 	testlong.SkipUnlessAsked(t)
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		restartAs(r, raftfsm.Level2)
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) {
+		goBack := func() { next.RollBack("one"); r.StopFor(0) }
+		upgrade := func() { next.Install("one"); r.StopFor(0) }
+		goBack()
 		r.MustPut(chronos.Job{})
-		restartAs(r, raftfsm.Level)
+		upgrade()
 		time.Sleep(6 * day)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "after six days")
-		restartAs(r, raftfsm.Level2) // an older program was at work: the week begins again
+		wantLevel(r.T, r.Scheduler, raftfsm.Level, "after six days")
+		goBack() // an older program was at work: the week begins again
 		time.Sleep(time.Hour)
-		restartAs(r, raftfsm.Level)
+		upgrade()
 		time.Sleep(4 * day)
 		r = r.Crash()
 		time.Sleep(3*day - 2*time.Hour)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "before the second week has passed")
+		wantLevel(r.T, r.Scheduler, raftfsm.Level, "before the second week has passed")
 		time.Sleep(4 * time.Hour)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level, "after the second week")
+		wantLevel(r.T, r.Scheduler, rig.NextLevel, "after the second week")
 		r.MustGet("job")
 	})
 }
 
 // The week goes on while nothing runs, and ends with the next start at the latest.
 func TestLevelRisesAtTheStart(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "after the upgrade")
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, _ *rig.NextRelease) {
+		wantLevel(r.T, r.Scheduler, raftfsm.Level, "after the upgrade")
 		r.StopFor(8 * day)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level, "eight days later")
+		wantLevel(r.T, r.Scheduler, rig.NextLevel, "eight days later")
 	})
 }
 
@@ -72,7 +65,7 @@ func TestLevelRisesAtTheStart(t *testing.T) {
 // not end the week.
 func TestWrongClockDoesNotEndTheWeek(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, _ *rig.NextRelease) {
 		r.Stop()
 		name := filepath.Join(r.Opts.Dir, "level.json")
 		text, err := os.ReadFile(name)
@@ -84,30 +77,30 @@ func TestWrongClockDoesNotEndTheWeek(t *testing.T) {
 		r.Must(os.WriteFile(name, wrong, 0o600))
 		r.Open()
 		time.Sleep(6 * day)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "after six days")
+		wantLevel(r.T, r.Scheduler, raftfsm.Level, "after six days")
 		time.Sleep(2 * day)
-		wantLevel(r.T, r.Scheduler, raftfsm.Level, "after eight days")
+		wantLevel(r.T, r.Scheduler, rig.NextLevel, "after eight days")
 	})
 }
 
-// needsLevel3 is a job that the release before does not know.
-var needsLevel3 = chronos.Job{ID: "job", Handler: "h", RunOnFullDisk: true}
+var anyJob = chronos.Job{ID: "job", Handler: "h"}
 
 // A call that needs what is new does not wait for a week, and the log says why there is
 // no way back any more.
 func TestCallRaisesTheLevel(t *testing.T) {
 	var log rig.SafeBuffer
-	rig.Upgraded(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node, next *rig.NextRelease) {
 		if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "you can go back") {
 			r.T.Errorf("after the upgrade: %s", text)
 		}
+		next.Require("Job.Future")
 		begun := time.Now()
-		r.MustPut(needsLevel3)
+		r.MustPut(anyJob)
 		if waited := time.Since(begun); waited > time.Second {
 			r.T.Errorf("waited %v", waited)
 		}
-		wantLevel(r.T, r.Scheduler, raftfsm.Level3, "after a call that needs it")
-		if text := log.String(); strings.Count(text, "raised the feature level") != 1 || !strings.Contains(text, "Job.RunOnFullDisk") {
+		wantLevel(r.T, r.Scheduler, rig.NextLevel, "after a call that needs it")
+		if text := log.String(); strings.Count(text, "raised the feature level") != 1 || !strings.Contains(text, "Job.Future") {
 			r.T.Errorf("log: %s", text)
 		}
 	})
@@ -136,7 +129,7 @@ func TestClusterGoesBackWithinAWeek(t *testing.T) {
 	rig.PassesMinutes(t)
 	shortWeek(t)
 	synctest.Test(t, func(t *testing.T) {
-		upgrade := rig.PlayOlder(t, raftfsm.Level2, "a", "b", "c")
+		next := rig.PlayNext(t)
 		c := rig.NewCluster(t, "a", "b", "c")
 		all := func(want uint32, when string) {
 			t.Helper()
@@ -155,55 +148,57 @@ func TestClusterGoesBackWithinAWeek(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		for _, n := range c.Names {
-			all(raftfsm.Level2, "before the upgrade")
-			upgrade(n)
+			all(raftfsm.Level, "before the upgrade")
+			next.Install(n)
 			restart(n)
 			time.Sleep(40 * time.Second)
 		}
-		all(raftfsm.Level2, "40 s after the last node was upgraded")
+		all(raftfsm.Level, "40 s after the last node was upgraded")
 
-		upgrade = rig.PlayOlder(t, raftfsm.Level2, "b") // one goes back
+		next.RollBack("b") // one goes back
 		restart("b")
 		time.Sleep(time.Minute)
-		all(raftfsm.Level2, "while one node is older")
-		upgrade("b")
+		all(raftfsm.Level, "while one node is older")
+		next.Install("b")
 		restart("b")
 		time.Sleep(20 * time.Second)
 		for _, n := range c.Names { // each leads for a time, or not
 			restart(n)
 			time.Sleep(5 * time.Second)
 		}
-		all(raftfsm.Level2, "before a minute has passed since")
+		all(raftfsm.Level, "before a minute has passed since")
 		time.Sleep(30 * time.Second)
-		all(raftfsm.Level, "a minute after")
+		all(rig.NextLevel, "a minute after")
 		c.CloseAll()
 	})
 }
 
 // A new cluster has no release to go back to.
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
+	rig.PlayNext(t).Install("a", "b", "c")
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-		time.Sleep(time.Second)
 		for _, s := range c.Nodes {
-			wantLevel(t, s, raftfsm.Level, "in a new cluster")
+			wantLevel(t, s, rig.NextLevel, "in a new cluster")
 		}
 	})
 }
 
 func TestCallOnAFollowerRaisesTheLevel(t *testing.T) {
-	upgrade := rig.PlayOlder(t, raftfsm.Level2, "b")
+	next := rig.PlayNext(t)
+	next.Install("a", "c")
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		time.Sleep(time.Second)
 		c.Close("b")
-		upgrade("b")
+		next.Install("b")
 		c.Open("b")
 		c.Run("b", "h")
+		next.Require("Job.Future")
 		for _, s := range c.Nodes {
 			if !s.Status().Leading {
-				if _, err := s.Put(t.Context(), needsLevel3); err != nil {
+				if _, err := s.Put(t.Context(), anyJob); err != nil {
 					t.Error(err)
 				}
-				wantLevel(t, s, raftfsm.Level3, "on the node that asked")
+				wantLevel(t, s, rig.NextLevel, "on the node that asked")
 				return
 			}
 		}
@@ -213,18 +208,59 @@ func TestCallOnAFollowerRaisesTheLevel(t *testing.T) {
 // A member that is too old is named.
 func TestOldMemberIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rig.PlayOlder(t, raftfsm.Level2, "b")
+		next := rig.PlayNext(t)
+		next.Install("a", "c")
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Open("a", "b", "c")
 		for _, n := range c.Names {
 			c.Run(n, "h")
 		}
+		next.Require("Job.Future")
 		for _, s := range c.Nodes {
-			_, err := s.Put(t.Context(), needsLevel3)
+			_, err := s.Put(t.Context(), anyJob)
 			if !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), `member "b" runs an older Chronos`) {
 				t.Error(err)
 			}
 		}
 		c.CloseAll()
+	})
+}
+
+// Whichever founder leads later, it knows that a member has run the previous release.
+func TestFoundersOfTwoReleasesKeepTheWayBack(t *testing.T) {
+	t.Parallel()
+	next := rig.PlayNext(t)
+	next.Install("a", "b")
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		time.Sleep(3 * time.Second)
+		c.Close("c")
+		next.Install("c")
+		c.Open("c")
+		for range 3 {
+			leader := c.Leader()
+			time.Sleep(3 * time.Second)
+			wantLevel(t, c.Nodes[leader], raftfsm.Level, "while "+leader+" leads")
+			c.Close(leader)
+			c.Open(leader)
+		}
+	})
+}
+
+func TestNewDirectoryBeginsAtTheNewestLevel(t *testing.T) {
+	rig.PlayNext(t).Install("one")
+	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) { wantLevel(t, r.Scheduler, rig.NextLevel, "in a new directory") })
+}
+
+// A node in memory is new at each start, but the cluster that it joins is not.
+func TestJoiningNodeInMemoryKeepsTheWayBack(t *testing.T) {
+	t.Parallel()
+	rig.PlayNext(t).Install("new")
+	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) { o.InMemory, o.Dir, o.Cluster.Ephemeral = true, "", true }
+		f.Start("old")
+		f.Start("new")
+		f.Stop("old")
+		time.Sleep(10 * time.Second)
+		wantLevel(t, f.Nodes["new"], raftfsm.Level, "after the rollout")
 	})
 }

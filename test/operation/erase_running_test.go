@@ -10,20 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
-
-// atBothLevels runs a test below and at the feature level from which commands name their handler's execution.
-func atBothLevels(t *testing.T, test func(t *testing.T, level uint32)) {
-	t.Helper()
-	for name, level := range map[string]uint32{"level 6": raftfsm.Level6, "level 7": raftfsm.Level7} {
-		t.Run(name, func(t *testing.T) {
-			rig.SlowLog(t)
-			rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
-			test(t, level)
-		})
-	}
-}
 
 func TestEraseLeavesNothingThatHandlersEnqueue(t *testing.T) {
 	t.Parallel()
@@ -54,60 +41,57 @@ func TestEraseLeavesNothingThatHandlersEnqueue(t *testing.T) {
 			})
 		},
 	}
-	atBothLevels(t, func(t *testing.T, _ uint32) {
-		for name, handler := range handlers {
-			var log rig.SafeBuffer
-			rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
-				r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
-					handler(ctx, r)
-					return nil
-				})
-				r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 5}})
-				r.MustPut(chronos.Job{ID: "mail", Handler: "absent"})
-				r.Start()
-				r.MustTrigger("job", now)
-				time.Sleep(30 * time.Millisecond)
-				mustCount(r)(r.Erase(r.Ctx, ada))
-				time.Sleep(2 * time.Second)
-				rig.WantSame(r.T, name, inBackup(r.T, r.Scheduler, ada), nil)
-				if strings.Contains(log.String(), ada) {
-					r.T.Errorf("%s: the log names the group:\n%s", name, &log)
-				}
+	rig.SlowLog(t)
+	for name, handler := range handlers {
+		var log rig.SafeBuffer
+		rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+			r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+				handler(ctx, r)
+				return nil
 			})
-		}
-	})
+			r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 5}})
+			r.MustPut(chronos.Job{ID: "mail", Handler: "absent"})
+			r.Start()
+			r.MustTrigger("job", now)
+			time.Sleep(30 * time.Millisecond)
+			mustCount(r)(r.Erase(r.Ctx, ada))
+			time.Sleep(2 * time.Second)
+			rig.WantSame(r.T, name, inBackup(r.T, r.Scheduler, ada), nil)
+			if strings.Contains(log.String(), ada) {
+				r.T.Errorf("%s: the log names the group:\n%s", name, &log)
+			}
+		})
+	}
 }
 
 // The handler's calls are still on their way to the leader when its execution is erased.
 func TestEraseAnImportOnAnotherNode(t *testing.T) {
 	t.Parallel()
-	delays := map[uint32]time.Duration{raftfsm.Level6: 50 * time.Millisecond, raftfsm.Level7: 900 * time.Millisecond}
-	atBothLevels(t, func(t *testing.T, level uint32) {
-		rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-			leader, far := c.LeaderNode(), c.Follower()
-			proceed := make(chan struct{})
-			err := c.Nodes[far].Handle("import", func(ctx context.Context, x chronos.Execution) error {
-				<-proceed
-				_, err := c.Nodes[far].Trigger(ctx, "mail", chronos.TriggerRequest{Group: x.Group})
-				return err
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.MustPut(chronos.Job{ID: "import", Handler: "import"}, chronos.Job{ID: "mail", Handler: "absent"})
-			if _, err := leader.Trigger(t.Context(), "import", chronos.TriggerRequest{Group: ada}); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(time.Second)
-			c.Net.DelayData("addr-"+far, "addr-"+c.Leader(), delays[level])
-			close(proceed)
-			time.Sleep(time.Millisecond)
-			if _, err := leader.Erase(t.Context(), ada); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(3 * time.Second)
-			rig.WantSame(t, "left", inBackup(t, leader, ada), nil)
+	rig.SlowLog(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		leader, far := c.LeaderNode(), c.Follower()
+		proceed := make(chan struct{})
+		err := c.Nodes[far].Handle("import", func(ctx context.Context, x chronos.Execution) error {
+			<-proceed
+			_, err := c.Nodes[far].Trigger(ctx, "mail", chronos.TriggerRequest{Group: x.Group})
+			return err
 		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.MustPut(chronos.Job{ID: "import", Handler: "import"}, chronos.Job{ID: "mail", Handler: "absent"})
+		if _, err := leader.Trigger(t.Context(), "import", chronos.TriggerRequest{Group: ada}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		c.Net.DelayData("addr-"+far, "addr-"+c.Leader(), 900*time.Millisecond)
+		close(proceed)
+		time.Sleep(time.Millisecond)
+		if _, err := leader.Erase(t.Context(), ada); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		rig.WantSame(t, "left", inBackup(t, leader, ada), nil)
 	})
 }
 

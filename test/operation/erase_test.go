@@ -318,9 +318,9 @@ func TestEraseLeavesThePreviousSuccess(t *testing.T) {
 	})
 }
 
-func TestEraseReachesCopiesOfAnEarlierRelease(t *testing.T) {
+func TestEraseReachesCopiesOfFormat5(t *testing.T) {
 	t.Parallel()
-	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level5 })
+	upgrade := rig.StoreOldFormat(t, 5)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(leaveTraces)
 		r.MustPut(chronos.Job{})
@@ -329,7 +329,7 @@ func TestEraseReachesCopiesOfAnEarlierRelease(t *testing.T) {
 		r.MustTrigger("job", chronos.TriggerRequest{Group: "customer", Payload: []byte("succeed " + ada)})
 		time.Sleep(time.Second)
 		r.Stop()
-		rig.AdjustRaft(r.T, func(c *raftfsm.Config) { c.MaxLevel = 0 })
+		upgrade()
 		r.Open()
 		rig.WantSame(r.T, "before", inBackup(r.T, r.Scheduler, ada), strings.Fields("executions logs parents"))
 		mustErase(r.T, r.Ctx, r.Scheduler, "customer", 1)

@@ -55,7 +55,6 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 	}
-	deprecated := func(r *rig.Node) { r.Must(r.PauseUntil(r.Ctx, "job", forAnHour().Until, "")) } //nolint:staticcheck // programs still call it
 	refused := func(r *rig.Node) {
 		ctx, cancel := context.WithCancel(r.Ctx)
 		cancel()
@@ -90,7 +89,6 @@ func TestLogWarnsOfAReplacedPause(t *testing.T) {
 		"a joined pause that is over":         {[]step{stop("app"), stop("ada"), resume, stop("app"), wait("app")}, ""},
 		"a hold after a pause that is over":   {[]step{stop("ada"), resume, later, hold, wait("app")}, ""},
 		"ada has joined in another process":   {[]step{stop("app"), stop("ada"), restart, wait("app")}, ""},
-		"PauseUntil":                          {[]step{stop("ada"), deprecated}, "ada"},
 		"PauseAllWith":                        {[]step{stop("ada"), waitAll}, "ada"},
 		"the pause after a failure":           {[]step{run("fail"), wait("")}, "chronos"},
 		"twice":                               {[]step{stop("ada"), wait(""), stop("bob"), wait("")}, "ada"},

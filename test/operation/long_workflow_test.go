@@ -11,7 +11,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // A longWorkflow takes a step each second. Its steps fill several records.
@@ -112,31 +111,5 @@ func TestEraseRemovesAllOfALongWorkflow(t *testing.T) {
 		if kinds := inBackup(r.T, r.Scheduler, ada); len(kinds) > 0 {
 			r.T.Errorf("the address is still in %v", kinds)
 		}
-	})
-}
-
-// Steps do not raise the level. They go on when something else does, and then outlast a restart.
-func TestLongWorkflowContinuesAcrossTheRiseOfTheLevel(t *testing.T) {
-	t.Parallel()
-	maxLevel := raftfsm.Level8
-	rig.AdjustRaft(t, func(cfg *raftfsm.Config) { cfg.MaxLevel = maxLevel })
-	rig.OnDisk(t, chronos.Options{DrainTimeout: time.Millisecond}, func(r *rig.Node) {
-		var w longWorkflow
-		restart := func() {
-			r.StopFor(time.Second)
-			r.MustHandle(w.handle)
-			r.Start()
-		}
-		id := w.start(r)
-		maxLevel = raftfsm.Level
-		restart()
-		time.Sleep(10500 * time.Millisecond)
-		if level := r.Status().Level; level != int(raftfsm.Level8) {
-			r.T.Errorf("steps have raised the level to %d", level)
-		}
-		r.MustPut(chronos.Job{ID: "new", Expires: time.Hour})
-		time.Sleep(25 * time.Second)
-		restart()
-		w.wantSuccess(r, id, 0)
 	})
 }

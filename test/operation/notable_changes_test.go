@@ -12,7 +12,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func notable(t *testing.T, s *chronos.Scheduler, q chronos.NotableChangeQuery) (all []chronos.NotableChange) {
@@ -240,28 +239,6 @@ func TestRolloutIsOneDeploymentOnEveryNode(t *testing.T) {
 		for _, name := range names {
 			rig.WantSame(t, "on "+name, notableText(t, c.Nodes[name]), []string{"deployed 3 release=v1", "declared 2 [d0 d1]", "deployed 3 release=v2"})
 		}
-	})
-}
-
-func TestNothingIsRecordedBelowLevel6(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		r.Start()
-		r.MustPut(chronos.Job{ID: "mail", Handler: "nobody"})
-		x := r.MustTrigger("mail", chronos.TriggerRequest{Group: "g"}) // raises it to 5
-		ann := chronos.WithActor(r.Ctx, "ann")
-		mustCount(r)(r.CancelGroup(ann, "mail", "g"))
-		mustCount(r)(r.PauseAll(ann, nil, ""))
-		var listErr error
-		for _, listErr = range r.NotableChanges(r.Ctx, chronos.NotableChangeQuery{}) {
-		}
-		rig.WantError(t, listErr, chronos.ErrConflict)
-		_, err := r.PrunedUpTo(r.Ctx, chronos.Query{})
-		rig.WantError(t, err, chronos.ErrConflict)
-		if level := r.Status().Level; level != int(raftfsm.Level5) || r.MustExecution(x.ID).CanceledBy != "" {
-			t.Errorf("level %d: %+v", level, r.MustExecution(x.ID))
-		}
-		r.Must(r.PauseGroup(ann, "mail", "g", "")) // raises it to 6
-		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{"group.paused 1 by=ann group=g [mail]"})
 	})
 }
 

@@ -3,20 +3,16 @@ package operation
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func TestRequestThatRaisesTheLevelTakesEffectOnce(t *testing.T) {
-	upgrade := rig.PlayOlder(t, raftfsm.Level4, "a")
-	rig.OnDisk(t, chronos.Options{Node: "a"}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) {
 		r.MustPut(chronos.Job{})
-		upgrade("a")
-		r.StopFor(time.Second)
+		next.Require("TriggerRequest.Future")
 		for range 2 {
 			ctx := bridge.WithScope(r.Ctx, func(s *bridge.Scope) { s.Request = &bridge.Request{ID: [12]byte{1}} })
 			_, err := r.Trigger(ctx, "job", chronos.TriggerRequest{Group: "order/1"})

@@ -130,14 +130,6 @@ func TestCarryOnOnTheSameNode(t *testing.T) {
 	})
 }
 
-// TestCarryOnNeedsLevel: older members would not load the queues.
-func TestCarryOnNeedsLevel(t *testing.T) {
-	rig.PlayOlder(t, 4, "local")
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		rig.WantField(t, r.RestoreWith(r.Ctx, &bytes.Buffer{}, carryOn), "RestoreOptions.CarryOn")
-	})
-}
-
 // TestCarryOnGroupsAndPauses: groups keep their order, a pause keeps what it holds, and lists find all of it.
 func TestCarryOnGroupsAndPauses(t *testing.T) {
 	t.Parallel()

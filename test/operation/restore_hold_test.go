@@ -151,20 +151,3 @@ func TestHoldAtStart(t *testing.T) {
 		wantCount(t, "runs after the resume", int(runs.Load()), 4)
 	})
 }
-
-// Below feature level 5, a pause would not hold everything.
-func TestHoldNeedsLevel5(t *testing.T) {
-	t.Parallel()
-	rig.PlayOlder(t, 4, "old")
-	rig.InMemory(t, chronos.Options{Node: "old"}, func(r *rig.Node) {
-		var file bytes.Buffer
-		r.MustPut(chronos.Job{})
-		r.Must(r.Backup(r.Ctx, &file))
-		r.StopFor(0)
-		rig.WantField(t, r.RestoreWith(r.Ctx, bytes.NewReader(file.Bytes()), chronos.RestoreOptions{Hold: true}), "RestoreOptions.Hold")
-		r.Must(r.Restore(r.Ctx, &file))
-		if got := r.Status().Restored; got != nil {
-			t.Errorf("a record that older members refuse: %+v", got)
-		}
-	})
-}

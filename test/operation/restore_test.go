@@ -391,30 +391,18 @@ func TestRestoreDamaged(t *testing.T) {
 	})
 }
 
-// An older release refuses the backups of a newer one, and restores its own in the form that it knows.
-func TestRestoreAtAnOlderLevel(t *testing.T) {
+func TestBackupOfTheNextLevelIsRefused(t *testing.T) {
 	t.Parallel()
-	s := newShelf()
-	rig.PlayOlder(t, 4, "old")
-	rig.InMemory(t, chronos.Options{Backups: &chronos.Backups{Store: s}}, func(r *rig.Node) {
-		var newer, older bytes.Buffer
-		r.MustPut(chronos.Job{RunAtStart: true})
+	rig.PlayNext(t).Install("next")
+	rig.InMemory(t, chronos.Options{Node: "next"}, func(r *rig.Node) {
+		var newer bytes.Buffer
+		r.MustPut(chronos.Job{})
 		r.Must(r.Backup(r.Ctx, &newer))
-		r.Stop()
-
-		r.Opts.Node, r.Opts.Backups = "old", &chronos.Backups{Store: s, Restore: &chronos.RestoreOptions{}}
-		if _, err := rig.New(t, r.Opts); err == nil || !strings.Contains(err.Error(), "Options.Backups.Restore") {
-			t.Errorf("New with automatic backups: %v", err)
-		}
-		r.Opts.Backups = nil
-		r.Open()
-		if err := r.Restore(r.Ctx, &newer); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "upgrade") {
+		r.Opts.Node = "this"
+		r.StopFor(0)
+		if err := r.Restore(r.Ctx, &newer); err == nil || !strings.Contains(err.Error(), "upgrade") {
 			t.Errorf("a newer backup: %v", err)
 		}
-		r.MustPut(chronos.Job{})
-		r.Must(r.Backup(r.Ctx, &older))
-		r.StopFor(0)
-		r.Must(r.Restore(r.Ctx, &older))
-		wantJobs(t, r.Scheduler, "job")
+		wantJobs(t, r.Scheduler)
 	})
 }

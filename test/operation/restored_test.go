@@ -201,10 +201,9 @@ func TestChangesListRestores(t *testing.T) {
 	})
 }
 
-// A cluster at feature level 5 records a restore, and every node knows of it, also one that joins later.
+// A cluster records a restore, and every node knows of it, also one that joins later.
 func TestRestoredOnEveryNode(t *testing.T) {
 	t.Parallel()
-	rig.PlayOlder(t, 5, "a", "b", "c", "d")
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Start("a", "b", "c")
 		f.MustPut(chronos.Job{ID: "job", Handler: "h"})
@@ -223,7 +222,7 @@ func TestRestoredOnEveryNode(t *testing.T) {
 		f.Start("d")
 		time.Sleep(time.Second)
 		want := f.LeaderNode().Status().Restored
-		if want == nil || !want.Backup.Equal(began) || f.LeaderNode().Status().Level != 5 {
+		if want == nil || !want.Backup.Equal(began) {
 			t.Fatalf("%+v, with a backup of %v", want, began)
 		}
 		for _, s := range f.Nodes {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 const (
@@ -255,20 +254,6 @@ func TestKeysOutliveTheirRecords(t *testing.T) {
 		r.Must(errorOf(r.Erase(r.Ctx, "g0")))
 		if erased, other := r.MustTrigger("job", item(0)), r.MustTrigger("job", item(1)); erased.Duplicate || !other.Duplicate {
 			r.T.Errorf("after a restore, the erased key is known: %v; another: %v", erased.Duplicate, other.Duplicate)
-		}
-	})
-}
-
-// The way back stays open, so whole records go, and only those without a key.
-func TestHistoryGoesAtAnOlderLevel(t *testing.T) {
-	rig.PlayOlder(t, raftfsm.Level7, "one")
-	withPages(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{})
-		keyed := r.MustTrigger("job", chronos.TriggerRequest{Key: "k"})
-		time.Sleep(time.Second)
-		r.Must(runItems(r, "job", manyPages, chronos.TriggerRequest{}))
-		if n := r.CountRecords("job"); n > smallRoom/4/pageBytes+2 || len(r.MustExecution(keyed.ID).Output) != pageBytes {
-			r.T.Errorf("%d records are left", n)
 		}
 	})
 }

@@ -2,15 +2,12 @@ package operation
 
 import (
 	"context"
-	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func must(t *testing.T, err error) {
@@ -18,45 +15,6 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// While a member is too old for steps, none runs and nothing fails. They run when that member is upgraded.
-func TestStepsWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		upgrade := rig.PlayOlder(t, raftfsm.Level5, "c")
-		c := rig.NewCluster(t, "a", "b", "c")
-		c.Open("a", "b", "c")
-		defer c.CloseAll()
-		var charges atomic.Int32
-		must(t, c.Nodes["a"].Handle("steps", func(ctx context.Context, _ chronos.Execution) error {
-			_, err := chronos.Step(ctx, "charge", func(context.Context) (int32, error) { return charges.Add(1), nil })
-			return err
-		}))
-		for _, n := range c.Names {
-			c.Run(n)
-		}
-		c.MustPut(chronos.Job{ID: "job", Handler: "steps"})
-		s := c.Nodes["a"]
-		x, err := s.Trigger(t.Context(), "job", chronos.TriggerRequest{})
-		must(t, err)
-		time.Sleep(20 * time.Second)
-		x, err = s.Execution(t.Context(), x.ID)
-		must(t, err)
-		if charges.Load() > 0 || x.Stage != chronos.StageWaiting || x.Attempt != 2 || !strings.Contains(x.Error, `member "c" runs an older Chronos`) {
-			t.Errorf("%d charges before the upgrade: %+v", charges.Load(), x)
-		}
-		c.Close("c")
-		upgrade("c")
-		c.Open("c")
-		c.Run("c")
-		time.Sleep(30 * time.Second)
-		x, err = s.Execution(t.Context(), x.ID)
-		must(t, err)
-		if charges.Load() != 1 || x.Status != chronos.StatusSucceeded || s.Status().Level != int(raftfsm.Level6) {
-			t.Errorf("%d charges after the upgrade: %+v", charges.Load(), x)
-		}
-	})
 }
 
 // A result that only one release can read goes to a node with that release.

@@ -17,7 +17,7 @@ import (
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		upgrade := rig.PlayOlder(t, raftfsm.LevelFirst, "a", "b", "c")
+		next := rig.PlayNext(t)
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Labels = map[string]map[string]string{"b": {"zone": "x"}}
 		c.Open("a", "b", "c")
@@ -26,34 +26,33 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		c.MustPut(chronos.Job{ID: "plain", Handler: "h", Schedule: chronos.Every(time.Second)})
 		begin := time.Now().Truncate(time.Second).Add(time.Second)
-		keyed := chronos.Job{ID: "keyed", Handler: "h", Schedule: chronos.Every(time.Second), Concurrency: chronos.Concurrency{Key: "k"}}
 		zoned := chronos.Job{ID: "zoned", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{Labels: map[string]string{"zone": "x"}}}
-		limited := chronos.Job{ID: "limited", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: time.Minute}
 		for _, n := range c.Names {
-			_, err := c.LeaderNode().Put(t.Context(), keyed)
-			rig.WantField(t, err, "Job.Concurrency")
+			next.Require("Job.Future")
+			_, err := c.LeaderNode().Put(t.Context(), zoned)
+			rig.WantField(t, err, "Job.Future")
 			if _, err = c.LeaderNode().PutAll(t.Context(), []chronos.Job{zoned}); !errors.Is(err, chronos.ErrInvalid) {
 				t.Errorf("PutAll before the upgrade: %v", err)
 			}
-			_, err = c.LeaderNode().Put(t.Context(), limited)
-			rig.WantField(t, err, "Job.SucceedWithin")
-			if at := c.LeaderNode().Status().Level; at != int(raftfsm.LevelFirst) {
+			next.Require("")
+			if at := c.LeaderNode().Status().Level; at != int(raftfsm.Level) {
 				t.Errorf("level %d before %s is upgraded", at, n)
 			}
 			c.Close(n)
-			upgrade(n)
+			next.Install(n)
 			c.Open(n)
 			c.Run(n, "h")
 		}
-		c.MustPut(keyed, zoned, limited)
+		next.Require("Job.Future")
+		c.MustPut(zoned)
 		time.Sleep(5 * time.Second)
 		for _, n := range c.Names {
 			st := c.Nodes[n].Status()
-			if st.Level != int(raftfsm.Level2) { // which these jobs need
+			if st.Level != int(rig.NextLevel) {
 				t.Errorf("level %d on %s after the upgrade", st.Level, n)
 			}
 			for _, m := range st.Members {
-				if m.Level != int(raftfsm.Level) {
+				if m.Level != int(rig.NextLevel) {
 					t.Errorf("%s says that it knows level %d", m.Node, m.Level)
 				}
 			}
@@ -73,7 +72,8 @@ func TestRollingUpgrade(t *testing.T) {
 // the way out: with its directory, and as a new node.
 func TestOlderProgramIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rig.PlayOlder(t, raftfsm.LevelFirst, "old")
+		next := rig.PlayNext(t)
+		next.Install("a", "b", "c")
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Open("a", "b", "c")
 		for _, n := range c.Names {
@@ -84,7 +84,7 @@ func TestOlderProgramIsRefused(t *testing.T) {
 		c.Names = append(c.Names, "old")
 		refused(t, c.Options("old"))
 		c.Close("c")
-		rig.PlayOlder(t, raftfsm.LevelFirst, "c")
+		next.RollBack("c")
 		refused(t, c.Options("c"))
 		time.Sleep(5 * time.Second)
 		if c.LeaderNode().Status().Err != nil {
@@ -101,24 +101,20 @@ func refused(t *testing.T, o chronos.Options) {
 	if err == nil {
 		_ = s.Close()
 	}
-	if err == nil || !strings.Contains(err.Error(), "upgrade it") {
+	if err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("an older program on %s: %v", o.Node, err)
 	}
 }
 
-// On one node the level rises with the program, and does not fall.
-func TestLevelOfOneNode(t *testing.T) {
+// On one node, too, the level does not fall.
+func TestOlderProgramIsRefusedOnOneNode(t *testing.T) {
+	next := rig.PlayNext(t)
+	next.Install("one")
 	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{ID: "k", Concurrency: chronos.Concurrency{Key: "k"}})
 		r.Stop()
-		upgrade := rig.PlayOlder(r.T, raftfsm.LevelFirst, "one")
-		if _, err := rig.New(t, r.Opts); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "upgrade it") {
+		next.RollBack("one")
+		if _, err := rig.New(t, r.Opts); err == nil || !strings.Contains(err.Error(), "upgrade") {
 			r.T.Errorf("an older program: %v", err)
-		}
-		upgrade("one")
-		r.Open()
-		if j := r.MustGet("k"); j.Concurrency.Key != "k" || j.Concurrency.Limit != 1 {
-			r.T.Errorf("job %+v", j)
 		}
 	})
 }

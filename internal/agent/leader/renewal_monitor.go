@@ -53,9 +53,6 @@ func (l *leader) updateUnschedulable(sessions map[string]*store.Session) {
 		l.renewals.listeningSince = now // this node stood still or did not lead, so earlier silence does not count
 	}
 	l.renewals.lastCheck = now
-	if l.Node.Level() < raftfsm.Level2 { // older members do not know the command for this
-		return
-	}
 	maps.DeleteFunc(l.renewals.histories, func(node string, _ *silenceHistory) bool { return sessions[node] == nil })
 	maps.DeleteFunc(l.renewals.absentSince, func(node string, _ time.Time) bool { return sessions[node] == nil })
 	var cmds []*raftfsm.Command
@@ -83,7 +80,7 @@ func (l *leader) schedulabilityCommand(node string, sess *store.Session, now tim
 		wantUnschedulable = isUnschedulable(sess)
 	}
 	diskFull, known := l.Node.IsDiskFull(node)
-	if !known || wantUnschedulable || l.Node.Level() < raftfsm.Level8 {
+	if !known || wantUnschedulable {
 		diskFull = sess.DiskFull
 	}
 	if sess.Expired || (wantUnschedulable == isUnschedulable(sess) && diskFull == sess.DiskFull) {

@@ -35,8 +35,8 @@ func (l *leader) removeDeadMembers() {
 // has expired. Where each process has a new random name, sessions would accumulate.
 func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session) {
 	hasVoteByMember := l.Node.HasVoteByMember()
-	// A list without this node is not reliable. Below level 2, members do not know the Forget command.
-	if _, known := hasVoteByMember[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
+	// A list without this node is not reliable.
+	if _, known := hasVoteByMember[l.Name]; !known {
 		return
 	}
 	for node, sess := range sessions {

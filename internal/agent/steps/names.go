@@ -2,7 +2,6 @@ package steps
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/store"
@@ -33,10 +32,6 @@ func (r *Runner) begin(ctx context.Context, name string) (*store.Step, error) {
 	}
 	if outer, nested := ctx.Value(insideStepKey{}).(string); nested {
 		return nil, r.mistake(name, "is inside step %q; call one after the other", outer)
-	}
-	// Raise the level before the step runs, or its result could not be saved.
-	if err := r.Node.RaiseLevel(r.Attempt.Context); err != nil {
-		return nil, r.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
 	saved, err := r.reserve(name)
 	if err != nil || ctx.Err() != nil {

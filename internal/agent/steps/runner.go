@@ -22,13 +22,9 @@ import (
 type Node struct {
 	// Now returns the time on the scheduler's clock.
 	Now func() time.Time
-	// RaiseLevel makes sure of the feature level that steps need, and gives up soon.
-	RaiseLevel func(ctx context.Context) error
 	// Save returns when data is on disk in the execution's checkpoint, unless one with a higher number is there. With offset
 	// 0, data replaces the checkpoint. Otherwise it is appended to one of that size, or Save returns ErrConflict.
 	Save func(ctx context.Context, number uint64, offset int, data []byte) error
-	// CanAppend reports whether the feature level allows an offset.
-	CanAppend func() bool
 	// SleepUntil returns the error with which the attempt lets its execution sleep.
 	SleepUntil func(ctx context.Context, until int64) error
 	// NoteKept notes the steps that have given the handler their errors from before the redrive.

@@ -30,11 +30,10 @@ type execution struct {
 	interrupt context.CancelCauseFunc
 
 	// A test sets these.
-	clock             time.Time
-	redrive           store.LastRedrive
-	wokenFrom         int64
-	levelErr, saveErr error
-	cannotAppend      bool
+	clock     time.Time
+	redrive   store.LastRedrive
+	wokenFrom int64
+	saveErr   error
 
 	ran        []string // the steps whose functions the current attempt has called
 	kept       []string
@@ -61,10 +60,8 @@ func (x *execution) nextAttempt() {
 	x.Runner = &Runner{
 		Attempt: Attempt{Context: x.ctx, Number: x.Attempt.Number + 1, Checkpoint: x.checkpoint, Redrive: x.redrive, WokenFrom: x.wokenFrom},
 		Node: &Node{
-			Now:        func() time.Time { return x.clock },
-			RaiseLevel: func(context.Context) error { return x.levelErr },
-			Save:       x.save,
-			CanAppend:  func() bool { return !x.cannotAppend },
+			Now:  func() time.Time { return x.clock },
+			Save: x.save,
 			SleepUntil: func(_ context.Context, until int64) error {
 				x.sleepUntil = until
 				return errAsleep
@@ -95,8 +92,6 @@ func (x *execution) save(_ context.Context, number uint64, offset int, data []by
 	switch {
 	case x.saveErr != nil || number <= x.number:
 		return x.saveErr
-	case offset > 0 && x.cannotAppend:
-		x.t.Error("a save appends below its feature level")
 	case offset > 0 && offset != len(old):
 		return errs.ErrConflict
 	}

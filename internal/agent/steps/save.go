@@ -82,7 +82,7 @@ func (r *Runner) encode(s *save) (number uint64, offset int, data []byte, err er
 	}
 	r.saves++
 	changes := r.takeChanges()
-	if r.stored > 0 && r.Node.CanAppend() {
+	if r.stored > 0 {
 		data, err = store.EncodeStepChanges(changes)
 		if r.stored+len(data) <= maxStored {
 			return r.saves, r.stored, data, err

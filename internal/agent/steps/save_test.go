@@ -154,12 +154,11 @@ func TestReplacedChangesDoNotPileUp(t *testing.T) {
 	}
 }
 
-// Whatever attempts do, and whenever the feature level rises, a successful save leaves the Runner's steps on disk.
+// Whatever attempts do, a successful save leaves the Runner's steps on disk.
 func TestCheckpointHasTheStepsOfTheRunner(t *testing.T) {
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		x := newExecution(t)
-		x.cannotAppend = seed%2 == 0
 		var lastErr error
 		for range 100 {
 			x.Node.Save = func(ctx context.Context, number uint64, offset int, data []byte) error {
@@ -175,9 +174,7 @@ func TestCheckpointHasTheStepsOfTheRunner(t *testing.T) {
 				return nil
 			}
 			switch name := fmt.Sprint(random.IntN(30)); random.IntN(12) {
-			case 0:
-				x.cannotAppend = false
-			case 1:
+			case 0, 1:
 				_ = x.end(lastErr)
 				x.nextAttempt()
 			case 2:

@@ -8,17 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
 
-const (
-	// maxSleep keeps the end of a sleep from overflowing.
-	maxSleep = 100 * 365 * 24 * time.Hour
-	// levelPause is how long an execution with steps is postponed while a member is too old for them.
-	levelPause = 15 * time.Second
-)
+// maxSleep keeps the end of a sleep from overflowing.
+const maxSleep = 100 * 365 * 24 * time.Hour
 
 // Sleep does the work of chronos.Sleep. After its error, the attempt runs no further step.
 func (r *Runner) Sleep(ctx context.Context, name string, d time.Duration) error {
@@ -71,7 +66,7 @@ func (r *Runner) passSleep(sleep *store.Step, now int64) bool {
 // with.
 type suspension struct {
 	text  string
-	sleep *store.Step // nil if the steps wait for the feature level
+	sleep *store.Step
 }
 
 func (e *suspension) Error() string { return e.text }
@@ -89,8 +84,6 @@ func (r *Runner) Result(err error) error {
 		return cmp.Or(err, stop)
 	case err != nil && !onlyWraps(err, later):
 		return err
-	case later.sleep == nil:
-		return errs.Also(later, dispatch.RetryAfter(levelPause, nil))
 	}
 	// The text is recorded only if a timeout or a cancellation overrules the sleep.
 	return errs.Also(fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), r.Node.SleepUntil(r.Attempt.Context, later.sleep.Until))

@@ -70,15 +70,3 @@ func TestIgnoredMistakeOfASleepFailsTheAttempt(t *testing.T) {
 	x.nextAttempt()
 	wantError(t, x.Sleep(x.ctx, "nap", century), errs.ErrSleeping)
 }
-
-func TestStepsWaitForTheFeatureLevel(t *testing.T) {
-	x := newExecution(t)
-	x.levelErr = errBoom
-	_, err := x.step("a", nil)
-	wantError(t, err, errs.ErrSleeping)
-	x.wantRan()
-	var causes interface{ Unwrap() []error }
-	if result := x.end(err); !errors.As(result, &causes) || !strings.Contains(fmt.Sprint(causes.Unwrap()), "put off by 15s") {
-		t.Errorf("the attempt is not postponed: %v", result)
-	}
-}

@@ -12,7 +12,6 @@ import (
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -212,9 +211,6 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
 	options := s.Options
-	if err := s.enableAtStart(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups.Restore"}); err != nil {
-		return false, err
-	}
 	sender, err := s.newLoader(options)
 	if err != nil {
 		return false, err
@@ -241,19 +237,6 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 			"advice", "stop this copy, and restore it into an empty directory with RestoreOptions.Hold")
 	}
 	return true, sender.load(ctx, b)
-}
-
-// enableAtStart raises the feature level. It waits up to JoinTimeout for members that are still starting.
-func (s starter) enableAtStart(ctx context.Context, n commit.Need) error {
-	for began := time.Now(); ; {
-		err := s.Commits.AwaitMembers(ctx, n)
-		if err == nil {
-			return s.Commits.RaiseLevel(ctx, n)
-		}
-		if !s.Commits.Clustered || !errors.Is(err, errs.ErrInvalid) || time.Since(began) > s.JoinTimeout {
-			return err
-		}
-	}
 }
 
 // prepareBest prepares the first backup of a plan that is not damaged. The restored state counts all newer files as

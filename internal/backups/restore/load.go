@@ -80,22 +80,13 @@ func (l *loader) abort(ctx context.Context) {
 	}
 }
 
-// addAll adds the records of a backup. From feature level 5 on, most of them go in blocks, which is much faster.
+// addAll adds the records of a backup. Most of them go in blocks, which is much faster.
 func (l *loader) addAll(ctx context.Context, scratch *store.Store) error {
-	addRecord := func(key, payload []byte) error { return l.add(ctx, key, payload) }
-	level := l.restorer.Commits.Node().Level()
 	return scratch.View(func(r *store.Reader) error {
-		if level < raftfsm.Level5 {
-			return r.Loadable(addRecord)
-		}
-		eachBlock := r.LoadableBlocks
-		if level >= raftfsm.Level6 {
-			eachBlock = scratch.IndexedBlocks
-		}
-		if err := l.sendBlocks(ctx, eachBlock); err != nil {
+		if err := l.sendBlocks(ctx, scratch.IndexedBlocks); err != nil {
 			return err
 		}
-		return r.LoadableBesideBlocks(addRecord)
+		return r.LoadableBesideBlocks(func(key, payload []byte) error { return l.add(ctx, key, payload) })
 	})
 }
 

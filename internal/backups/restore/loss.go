@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -28,12 +27,8 @@ func (b *preparedBackup) addStoreFacts(named, stopped time.Time) {
 	b.stopped = stopped
 }
 
-// recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run
-// a release that refuses the record.
+// recordRestore adds the restore to the state that is about to be loaded.
 func (b *preparedBackup) recordRestore() error {
-	if b.scratch.Applied().GetLevel() < raftfsm.Level5 {
-		return nil
-	}
 	tx := b.scratch.Begin()
 	defer tx.Discard()
 	earlier, err := tx.Restores()

@@ -31,7 +31,7 @@ func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, options Opti
 	if err != nil {
 		return nil, err
 	}
-	b := &preparedBackup{scratch: scratch, needs: options.needs()}
+	b := &preparedBackup{scratch: scratch}
 	if err = b.read(ctx, r); err == nil {
 		err = rs.bringToPresent(ctx, b, options)
 	}
@@ -54,10 +54,7 @@ func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 		// An ended context cuts the backup off, which must not read as damage.
 		return errs.Translate(fmt.Errorf("restore: nothing was changed: %w", cmp.Or(ctx.Err(), err)))
 	}
-	applied := b.scratch.Applied()
-	if applied.GetLevel() > b.needs.Level {
-		b.needs = commit.Need{Level: applied.GetLevel(), Field: "Restore"}
-	}
+	b.needs = commit.Need{Level: b.scratch.Applied().GetLevel(), Field: "Restore"}
 	return nil
 }
 

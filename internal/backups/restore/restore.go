@@ -16,7 +16,6 @@ import (
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -37,26 +36,12 @@ type Restorer struct {
 // Options are those of chronos.RestoreOptions.
 type Options struct{ CarryOn, Hold bool }
 
-// needs returns the feature level that a restore needs, whatever the backup contains.
-func (o Options) needs() commit.Need {
-	switch {
-	case o.CarryOn:
-		return commit.Need{Level: raftfsm.Level5, Field: "RestoreOptions.CarryOn"}
-	case o.Hold:
-		return commit.Need{Level: raftfsm.Level5, Field: "RestoreOptions.Hold"}
-	}
-	return commit.Need{Level: raftfsm.Level2, Field: "Restore"}
-}
-
 // From checks the backup in r, and loads it into a scheduler that has neither jobs nor history.
 func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) error {
 	if !rs.restoring.TryLock() {
 		return fmt.Errorf("%w: Restore runs already", errs.ErrConflict)
 	}
 	defer rs.restoring.Unlock()
-	if err := rs.Commits.AwaitMembers(ctx, options.needs()); err != nil {
-		return err
-	}
 	if err := rs.requireEmpty(ctx); err != nil {
 		return err
 	}

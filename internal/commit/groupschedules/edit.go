@@ -67,10 +67,10 @@ func (o OfJob) editCommand(r *store.Reader, old string, req Request) (*raftfsm.C
 	}
 	keepsPayload := req.Payload == nil
 	if keepsPayload {
-		req.Payload = row.Payload // below level 8, the command must carry it
+		req.Payload = row.Payload // putCommand compares it
 	}
 	cmd, err := o.putCommand(&planner.SeriesReader{Reader: r}, req)
-	if cmd != nil && keepsPayload && o.Log.Node().Level() >= raftfsm.Level8 {
+	if cmd != nil && keepsPayload {
 		body := cmd.GetScheduleGroup()
 		body.KeepPayload = true
 		body.Payload = nil

@@ -44,7 +44,6 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 	commands := putCommands{of: o, count: count, request: request}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count: count,
-		Needs: func(int) commit.Need { return commit.Need{Level: raftfsm.Level7, Field: "Schedule"} },
 		Job:   func(int) string { return "" },
 		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
 			if count == 1 && c.Actor != "" {

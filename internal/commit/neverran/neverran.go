@@ -19,8 +19,6 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-var need = commit.Need{Level: raftfsm.Level8, Field: "Redrive of a due time that never ran"}
-
 // A Repair makes up for some records, in the order in which it gets them. Call Finish after the last.
 type Repair struct {
 	Log       *commit.Log
@@ -137,7 +135,7 @@ func (p *Repair) flush(ctx context.Context) error {
 	cmds := p.pending
 	p.pending = nil
 	p.flushed = p.asked
-	return p.Call.CommitEach(ctx, commit.FixedAll(need, cmds, func(_ int, o commit.Outcome) error {
+	return p.Call.CommitEach(ctx, commit.FixedAll(cmds, func(_ int, o commit.Outcome) error {
 		isRefusal := errors.Is(o.Err, errs.ErrNotFound) || errors.Is(o.Err, errs.ErrConflict)
 		switch {
 		case isRefusal && (p.InBulk || p.First != nil): // another call, or MaxRuns, has taken the rest of a range

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -42,7 +41,7 @@ type roster struct {
 	lock        string // "" if it has none
 	token       uint64
 
-	// unlisted is set for a node that runs an older Chronos, or that calls Declare for the owner. It publishes no
+	// unlisted is set for a node that calls Declare for the owner. It publishes no
 	// list, so its handlers are the only hint at its jobs.
 	unlisted bool
 	handlers []string
@@ -63,11 +62,6 @@ func (w *Reader) Read(r *store.Reader, incarnation uint64, isMember func(node st
 	rosters, sessions, err := w.Locks.read(r)
 	if err != nil {
 		return All{}, err
-	}
-	for node, sess := range sessions {
-		if sess.Features < raftfsm.Level6 && !sess.Expired && node != w.Node {
-			rosters = append(rosters, roster{node: node, unlisted: true, handlers: sess.Handlers})
-		}
 	}
 	w.judgeEnded(rosters, isMember)
 	own := w.Locks.Roster(w.Revision, incarnation)

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -70,13 +69,13 @@ func (c *cluster) session(node string, sess *store.Session) {
 
 // publish starts an incarnation of a node, and gives it a lock. The token is the incarnation.
 func (c *cluster) publish(node string, incarnation, revision uint64, holder string) {
-	c.session(node, &store.Session{Incarnation: incarnation, Features: raftfsm.Level6, Handlers: []string{"handler"}})
+	c.session(node, &store.Session{Incarnation: incarnation, Handlers: []string{"handler"}})
 	lock := &store.Held{Node: node, Incarnation: incarnation, Token: incarnation, Holder: holder, At: time.Now().UnixNano()}
 	c.write(func(tx *store.Tx) error { return tx.PutHeld(locks.Roster(revision, incarnation), lock) })
 }
 
 func (c *cluster) expire(node string, incarnation uint64) {
-	c.session(node, &store.Session{Incarnation: incarnation, Features: raftfsm.Level6, Expired: true})
+	c.session(node, &store.Session{Incarnation: incarnation, Expired: true})
 }
 
 func (c *cluster) read() (all All) {
@@ -185,13 +184,9 @@ func TestNodesWithoutARoster(t *testing.T) {
 				c.t.Errorf("%s: %v", when, got)
 			}
 		}
-		c.session("x", &store.Session{Features: raftfsm.Level6, Handlers: []string{"handler"}})
-		c.session("me", &store.Session{Incarnation: myIncarnation, Features: raftfsm.Level5})
+		c.session("x", &store.Session{Handlers: []string{"handler"}})
+		c.session("me", &store.Session{Incarnation: myIncarnation})
 		want("a node that only has the handler", false, false, false)
-		c.session("x", &store.Session{Features: raftfsm.Level5, Handlers: []string{"handler"}})
-		want("an older release", true, true, false)
-		c.session("x", &store.Session{Features: raftfsm.Level5, Handlers: []string{"handler"}, Expired: true})
-		want("without it", false, false, false)
 		c.publish("x", 2, 2, "uuid")
 		want("a list with the same revision", true, true, false)
 		c.publish("x", 3, 3, "uuid")
@@ -245,7 +240,7 @@ func TestRosterStaysUntilItsNodeReachesRunAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, func(c *cluster) {
 				c.publish("x", earlier, 2, listOf(tc.since, "job/theirs"))
-				tc.sess.Incarnation, tc.sess.Features, tc.sess.At = later, raftfsm.Level6, time.Now().Add(tc.startedAt).UnixNano()
+				tc.sess.Incarnation, tc.sess.At = later, time.Now().Add(tc.startedAt).UnixNano()
 				c.session("x", tc.sess)
 				c.removed["x"] = tc.isRemoved
 				if nodes := c.read().RanWith(entry("job")); slices.Contains(nodes, "x") != (tc.since > 0) {

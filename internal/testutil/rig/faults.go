@@ -28,36 +28,16 @@ func FullDisks(t *testing.T) *atomic.Pointer[string] {
 	return &full
 }
 
-// PlayOlder makes the named nodes act as an older release, which supports features only up to the
-// given level, when they are next opened. After upgrade(node), that node opens as the current
-// release again.
-func PlayOlder(t *testing.T, level uint32, nodes ...string) (upgrade func(node string)) {
-	t.Helper()
-	old := map[string]bool{}
-	for _, n := range nodes {
-		old[n] = true
-	}
+// StoreOldFormat lets the nodes that a test opens afterwards store their data by the rules of an earlier format, until
+// upgrade is called. Only the state machine knows these rules, so use the nodes only to prepare data for an upgrade.
+func StoreOldFormat(t testing.TB, format uint32) (upgrade func()) {
+	var upgraded atomic.Bool
 	AdjustRaft(t, func(cfg *raftfsm.Config) {
-		if old[cfg.ID] {
-			cfg.MaxLevel = level
+		if !upgraded.Load() {
+			cfg.MaxLevel = format
 		}
 	})
-	return func(node string) { delete(old, node) }
-}
-
-// Upgraded runs a test on a node called "one" that has just been upgraded. The node creates its
-// directory while it acts as an older release (feature level 2), and then reopens it as the current
-// one.
-func Upgraded(t *testing.T, opts chronos.Options, test func(r *Node)) {
-	t.Helper()
-	opts.Node = "one"
-	upgrade := PlayOlder(t, raftfsm.Level2, opts.Node)
-	OnDisk(t, opts, func(r *Node) {
-		r.Stop()
-		upgrade(opts.Node)
-		r.Open()
-		test(r)
-	})
+	return func() { upgraded.Store(true) }
 }
 
 // NextLevel is the feature level of the next release.

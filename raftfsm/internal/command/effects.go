@@ -23,7 +23,6 @@ type Effects struct {
 	Forgotten   []string // nodes whose sessions were removed
 	Unlocked    bool     // a lock of your program may be free
 	Returned    bool     // a retired job with schedules of groups was declared again
-	Raised      bool     // the feature level rose
 	Restored    bool     // the whole state was replaced: read it again
 	Loaded      bool     // a backup was loaded completely: all jobs are new
 }

@@ -269,6 +269,12 @@ func (f *Finder) isLatestAnswerLocked(p *endpoint) bool {
 	return !p.discoveredAt.IsZero() && f.lastAnswerAt.Sub(p.discoveredAt) <= memoryTime
 }
 
+// LevelOf returns the highest feature level that a node knows, and reports whether that node answers at an address.
+func (f *Finder) LevelOf(ctx context.Context, node, addr string) (level uint32, answers bool) {
+	a, err := f.ask(ctx, addr, question{})
+	return a.Info.Level, err == nil && a.Info.Node == node
+}
+
 // ask sends a question with this node's info to an address.
 func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Mesh.Stretch(askTimeout))

@@ -43,9 +43,6 @@ func (o *Round) Run() error {
 	}
 	keep := sizeCap(sizes, o.Bytes)
 	ofDetails := func(h *jobHistory) int64 {
-		if s.level < command.Level8 {
-			return 0
-		}
 		return max(min(h.total()-keep, h.details-keep/detailsShare), 0)
 	}
 	if err := o.shedInJobs(&batch{onlyDetails: true}, ofDetails); err != nil {
@@ -141,9 +138,6 @@ func (o *Round) commit(b *batch) error {
 	now := o.Survey.now
 	for ids := b.ids; len(ids) > 0; {
 		c := &command.Command{Now: now, Body: &command.Command_Shed{Shed: &command.Shed{Executions: ids, OnlyDetails: b.onlyDetails}}}
-		if o.Survey.level < command.Level8 {
-			c.Body = &command.Command_PruneExpired{PruneExpired: &command.PruneExpired{Executions: ids, Before: now}}
-		}
 		res, err := o.Commit(c)
 		if err != nil {
 			return err

@@ -20,7 +20,6 @@ type Survey struct {
 
 	jobs   []*jobHistory
 	events int64
-	level  uint32
 	now    int64
 }
 
@@ -62,15 +61,14 @@ func (u Usage) Main() Part { return Part(slices.Index(u.Parts[:], slices.Max(u.P
 type jobHistory struct {
 	id string
 	size
-	isKept   bool            // all of it
-	keptUpTo string          // and the records up to this key
-	needed   map[string]bool // as previous successes
+	isKept bool            // all of it
+	needed map[string]bool // as previous successes
 }
 
 // Take reads a whole state. With keepAll, nothing counts as history.
 func Take(ctx context.Context, r *store.Reader, now int64, keepAll bool) (*Survey, error) {
 	r.InOrder()
-	s := &Survey{level: r.Applied().GetLevel(), now: now}
+	s := &Survey{now: now}
 	err := r.Jobs("", func(id string, decode func() (*store.Job, error)) (bool, error) {
 		job, err := decode()
 		if err != nil {
@@ -95,10 +93,6 @@ func (s *Survey) addJob(ctx context.Context, r *store.Reader, id string, job *st
 		return err
 	}
 	h := &jobHistory{id: id, isKept: keepAll || command.HasOwnRetention(job), needed: map[string]bool{}}
-	if s.level < command.Level8 { // PruneExpired replaces Shed there, and keeps more
-		h.isKept = h.isKept || job.Deleted || s.level < command.Level6
-		h.keptUpTo = st.QueuedSuccessUpTo
-	}
 	for _, exec := range st.NewestSuccesses {
 		h.needed[exec] = !job.Deleted
 	}
@@ -172,9 +166,7 @@ func (s *Survey) keepNeeded(r *store.Reader, h *jobHistory, u *Usage) error {
 // mayShed reports whether an execution is history, unless it is in h.needed. One that has ended since the survey is
 // not, because the survey does not know who needs it.
 func (s *Survey) mayShed(h *jobHistory, exec string, x *store.Execution) bool {
-	hasKey := (x.Key != "" || x.FormerKey != "") && !x.KeysAreTemporary
-	wouldLoseKey := hasKey && s.level < command.Level8
-	return command.MayShed(x, s.now) && x.EndedAt <= s.now && !h.isKept && exec > h.keptUpTo && !wouldLoseKey
+	return command.MayShed(x, s.now) && x.EndedAt <= s.now && !h.isKept
 }
 
 func partOf(x *store.Execution) Part {

@@ -26,7 +26,7 @@ func (a *auditor) companion(prefix, rest string) error {
 // companions holds what an execution says of its companions against the records.
 func (a *auditor) companions(job, exec string, x *store.Execution) error {
 	payload, checkpoint := a.attached["payloads/"+job+"\x00"+exec], a.attached["checkpoints/"+job+"\x00"+exec]
-	old := x.Status != store.Status_STATUS_PENDING && a.level < command.Level4
+	old := x.Status != store.Status_STATUS_PENDING && a.level < level4
 	if (x.HasPayload || x.PayloadKept) != payload && !old || x.HasCheckpoint != checkpoint {
 		return fmt.Errorf("%s: payload %v, checkpoint %v, and the records: %v, %v", exec, x.HasPayload, x.HasCheckpoint, payload, checkpoint)
 	}

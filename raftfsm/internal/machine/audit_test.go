@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -101,7 +100,7 @@ func (a *auditor) readOnce() (err error) {
 	if a.queryIndex, err = a.r.QueryIndex(); err != nil {
 		return err
 	}
-	a.level, a.attached, a.withParents = command.LevelOf(a.r.Applied()), map[string]bool{}, map[string]bool{}
+	a.level, a.attached, a.withParents = max(a.r.Applied().GetLevel(), level1), map[string]bool{}, map[string]bool{}
 	return a.r.Loadable(func(raw, _ []byte) error {
 		key := string(raw)
 		a.keys = append(a.keys, key)
@@ -526,7 +525,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_ROOM:
-		mayBeStranded := x.Slot == "" && !x.StartReserved && a.level >= command.Level5
+		mayBeStranded := x.Slot == "" && !x.StartReserved && a.level >= level5
 		if x.Slot != rec.Definition.ConcurrencyKey && !mayBeStranded {
 			return fmt.Errorf("%s waits for room with a place of %q", exec, x.Slot)
 		}

@@ -55,11 +55,11 @@ func TestBackfillLooksThrough(t *testing.T) {
 // backfill creates executions, or cancels those of an earlier backfill.
 func (s *scenario) backfill() *command.Command {
 	job, id := s.job(), fmt.Sprint(s.pick(5))
-	if s.level() >= command.Level4 && s.pick(3) == 0 {
+	if s.level() >= level4 && s.pick(3) == 0 {
 		return &command.Command{Body: &command.Command_CancelBackfill{CancelBackfill: &command.CancelBackfill{Job: job, Id: id, Started: s.pick(2) == 0}}}
 	}
 	return &command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{
-		Job: job, Id: id, Due: []int64{s.now - 5e9, s.now - 4e9}, HasOverlap: true, Overlap: store.Overlap(s.pick(7)), Counted: s.level() >= command.Level4 && s.pick(4) > 0,
+		Job: job, Id: id, Due: []int64{s.now - 5e9, s.now - 4e9}, HasOverlap: true, Overlap: store.Overlap(s.pick(7)), Counted: s.level() >= level4 && s.pick(4) > 0,
 	}}}
 }
 
@@ -67,7 +67,7 @@ func (s *scenario) backfill() *command.Command {
 func TestCancelLargeBackfill(t *testing.T) {
 	const n, sec = 10_000, int64(1e9)
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 1, Handlers: []string{"h"}, Features: command.Level}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", NextDue: s.now + sec, Definition: &store.Definition{Schedule: "@every 1s", Handler: "h"}}}})
 	backfill := func(from int64) *command.Result {
@@ -115,7 +115,7 @@ func (s *scenario) backfillsOf(job string) (all []*store.BackfillCount) {
 func TestBackfillsEndWithTheirJob(t *testing.T) {
 	for _, putAgain := range []bool{false, true} {
 		s := newScenario(t, 1)
-		s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+		s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 		last := &command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", Definition: &store.Definition{Handler: "h"}}}}
 		s.entry(last)
 		for i := range backfillsKept + 2 {

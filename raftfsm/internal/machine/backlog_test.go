@@ -33,7 +33,7 @@ type backlog struct {
 func newBacklog(t *testing.T, level uint32, def *store.Definition) *backlog {
 	b := &backlog{scenario: newScenario(t, 1)}
 	node := announced("a", 4, "h", "k")
-	node.GetOpen().Features = max(level, command.Level5) // it is part of the digests that tests pin
+	node.GetOpen().Features = max(level, level5) // it is part of the digests that tests pin
 	b.commit(node, &command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level}}})
 	def.Retry = &store.Retry{MaxAttempts: 3}
 	b.putNow("j", def)

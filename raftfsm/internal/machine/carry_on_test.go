@@ -160,7 +160,7 @@ func TestPartsOutOfTurn(t *testing.T) {
 	}
 	blocks := loadsOf(t, backup, "r", now, true)[0].GetLoad().Blocks
 	s.entry(&command.Command{Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Features: command.Level}}})
-	if s.f.st.Level() < command.Level5 {
+	if s.f.st.Level() < level5 {
 		want(command.Code_CODE_INVALID, part(0, &command.Load{Blocks: blocks}))
 	}
 	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})

@@ -12,7 +12,7 @@ import (
 func TestDeclinedItemsWaitTogether(t *testing.T) {
 	t.Parallel()
 	const items = 60
-	b := newBacklog(t, command.Level6, &store.Definition{Handler: "mail", Overlap: allowAll})
+	b := newBacklog(t, level6, &store.Definition{Handler: "mail", Overlap: allowAll})
 	for i, room := range []int64{4, 4, 4, 1} {
 		node := announced(fmt.Sprint("n", i), room, "mail")
 		node.GetOpen().Incarnation = uint64(10 + i)

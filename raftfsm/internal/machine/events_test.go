@@ -34,7 +34,7 @@ func (a *auditor) events() error {
 	if next != applied.GetEvents()+1 || records != applied.GetEventRecords() {
 		return fmt.Errorf("%d events in %d records, and the state counts %d in %d", next-1, records, applied.GetEvents(), applied.GetEventRecords())
 	}
-	if next > 1 && command.LevelOf(applied) < command.Level4 {
+	if next > 1 && max(applied.GetLevel(), level1) < level4 {
 		return fmt.Errorf("%d events below feature level 4", next-1)
 	}
 	return nil
@@ -49,7 +49,7 @@ func (s *scenario) pruneEvents() *command.Command {
 // One command removes a limited number of records, and the next one continues.
 func TestPruneEventsInSteps(t *testing.T) {
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	const jobs = command.MaxRecordsPerCommand + 100
 	for i := range jobs {
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: fmt.Sprint("job-", i), Definition: &store.Definition{Handler: "h"}}}})
@@ -74,7 +74,7 @@ func TestPruneEventsInSteps(t *testing.T) {
 func TestChangesAfterClockAhead(t *testing.T) {
 	const day = int64(24 * time.Hour)
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	s.entry(&command.Command{Now: s.now + 365*day, Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
 	for i := range 3 {
 		put := &command.Put{Job: "j", BaseVersion: uint64(i), Definition: &store.Definition{Handler: string(rune('a' + i))}}

@@ -101,7 +101,7 @@ func TestFailureIndexOfOlderState(t *testing.T) {
 	if i, entries := failureIndex(t, s.f.st); i != nil || entries != 0 {
 		t.Fatalf("an older release wrote an index: %v, %d entries", i, entries)
 	}
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	steps := 0
 	for changed := true; changed; steps++ {
 		s.step()
@@ -127,7 +127,7 @@ func TestFailureIndexOfOlderState(t *testing.T) {
 // TestFailureIndexOfBackup: the index begins again when a backup is loaded, and no step counts meanwhile.
 func TestFailureIndexOfBackup(t *testing.T) {
 	old := newScenario(t, 12)
-	old.entry(&command.Command{Now: old.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}}, indexFailures(0))
+	old.entry(&command.Command{Now: old.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}}, indexFailures(0))
 	for range 500 {
 		old.step()
 	}
@@ -135,7 +135,7 @@ func TestFailureIndexOfBackup(t *testing.T) {
 
 	s := newScenario(t, 13)
 	s.now, s.inc["a"] = old.now, 1
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 3, Features: command.Level}}})
 	s.entry(indexFailures(0))
 	if i, _ := failureIndex(t, s.f.st); !i.GetComplete() {

@@ -15,7 +15,7 @@ import (
 func TestTakeBack(t *testing.T) {
 	s := newScenario(t, 1)
 	sec := int64(1e9)
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level3}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level3}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Handlers: []string{"h"}, Capacity: 9}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", NextDue: 100 * sec, Definition: &store.Definition{
 		Schedule: "@every 10s", Handler: "h", Retry: &store.Retry{MaxAttempts: 1}, Overlap: store.Overlap_OVERLAP_ALLOW_ALL,

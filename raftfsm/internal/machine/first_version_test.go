@@ -37,7 +37,7 @@ func TestFirstVersion(t *testing.T) {
 		for _, end := range []string{"edit", "delete"} {
 			t.Run(name+" "+end, func(t *testing.T) {
 				var at [2]*scenario
-				for i, level := range []uint32{command.Level3, command.Level4} {
+				for i, level := range []uint32{level3, level4} {
 					at[i] = newScenario(t, 1)
 					at[i].entry(&command.Command{Now: at[i].now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level}}})
 				}

@@ -13,7 +13,7 @@ func TestForecastAgrees(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
 	for seed := range uint64(16) {
-		v := newVaried(t, seed, command.Level5+uint32(min(seed%3, 1)), 0)
+		v := newVaried(t, seed, level5+uint32(min(seed%3, 1)), 0)
 		for range 40 {
 			v.steps(3)
 			v.commit(v.trigger())
@@ -38,7 +38,7 @@ func (v *varied) checkForecast(t *testing.T, seed uint64, a command.Assignment) 
 		Status: oneOf(v, store.Status_STATUS_FAILED, store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_CANCELED),
 	}
 	c := &command.Command{Now: v.now, Body: &command.Command_Finish{Finish: finish}}
-	if v.level() >= command.Level6 && !v.oneIn(3) {
+	if v.level() >= level6 && !v.oneIn(3) {
 		finish.Retry = &store.Retry{MaxAttempts: int32(v.pick(4)), MaxElapsed: oneOf(v, 0, 4*second)}
 	}
 	kind := oneOf(v, "plain", "plain", "permanent", "postponed", "declined", "handed back")
@@ -46,9 +46,9 @@ func (v *varied) checkForecast(t *testing.T, seed uint64, a command.Assignment) 
 	case "permanent":
 		finish.Permanent = true
 	case "postponed":
-		finish.Status, finish.Snooze, finish.Sleep = store.Status_STATUS_FAILED, true, v.level() >= command.Level6 && finish.Token%3 == 0
+		finish.Status, finish.Snooze, finish.Sleep = store.Status_STATUS_FAILED, true, v.level() >= level6 && finish.Token%3 == 0
 	case "declined":
-		finish.Status, finish.Permanent, finish.Declined = store.Status_STATUS_FAILED, true, v.level() >= command.Level6
+		finish.Status, finish.Permanent, finish.Declined = store.Status_STATUS_FAILED, true, v.level() >= level6
 	case "handed back":
 		c.Body = &command.Command_HandBack{HandBack: &command.HandBack{Job: a.Job, Execution: a.Exec, Token: finish.Token, Started: true}}
 	}

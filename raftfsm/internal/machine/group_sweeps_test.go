@@ -30,7 +30,7 @@ func TestPoliciesDoNotCountWhatASweepEnds(t *testing.T) {
 		"terminated": {withPolicy(store.Overlap_OVERLAP_TERMINATE_OTHER), bufferOne},
 		"canceled":   {withPolicy(store.Overlap_OVERLAP_CANCEL_OTHER), bufferOne},
 	} {
-		b := newBacklog(t, command.Level5, &store.Definition{Handler: "absent"})
+		b := newBacklog(t, level5, &store.Definition{Handler: "absent"})
 		b.trigger(groupSweepMax+10, &command.Trigger{Group: "x"})
 		res := b.commit(b.item("1", c.first), b.item("2", withPolicy(c.policy)), b.item("3", withPolicy(c.policy)))
 		if !b.last.More || res[1].Status != store.Status_STATUS_PENDING || res[2].Status != store.Status_STATUS_SKIPPED {
@@ -41,7 +41,7 @@ func TestPoliciesDoNotCountWhatASweepEnds(t *testing.T) {
 
 func TestNodeIsRemovedDuringASweep(t *testing.T) {
 	t.Parallel()
-	b := newBacklog(t, command.Level5, &store.Definition{Handler: "h", EveryNode: true})
+	b := newBacklog(t, level5, &store.Definition{Handler: "h", EveryNode: true})
 	b.trigger(3*groupSweepMax, &command.Trigger{Group: "x"})
 	b.commit(b.item("newest", withPolicy(store.Overlap_OVERLAP_TERMINATE_OTHER)),
 		&command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: "a", Incarnation: 1, Term: 1}}})
@@ -59,7 +59,7 @@ func TestNodeIsRemovedDuringASweep(t *testing.T) {
 func TestLineFromAFastClock(t *testing.T) {
 	t.Parallel()
 	const early = groupSweepMax + 10
-	b := newBacklog(t, command.Level5, &store.Definition{Handler: "h"})
+	b := newBacklog(t, level5, &store.Definition{Handler: "h"})
 	b.trigger(1, &command.Trigger{Group: "x"})
 	b.now += 120 * minute
 	b.trigger(early, &command.Trigger{Group: "x", At: b.now - 60*minute})
@@ -76,7 +76,7 @@ func TestLineFromAFastClock(t *testing.T) {
 func TestFormerKeysGoAlthoughANewJobUsesOne(t *testing.T) {
 	t.Parallel()
 	for _, reused := range []string{"key-1", "key-2"} {
-		b := newBacklog(t, command.Level5, &store.Definition{Handler: "h"})
+		b := newBacklog(t, level5, &store.Definition{Handler: "h"})
 		for i := range 3 {
 			b.commit(b.item(fmt.Sprint(i), &command.Trigger{Replace: true, Key: fmt.Sprint("key-", i), At: b.now + minute}))
 		}

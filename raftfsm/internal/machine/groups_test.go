@@ -14,7 +14,7 @@ import (
 
 // groupCommand triggers a job for one of few groups, or helps such triggers along.
 func (s *scenario) groupCommand() *command.Command {
-	if s.level() >= command.Level6 && s.pick(3) == 0 {
+	if s.level() >= level6 && s.pick(3) == 0 {
 		return s.repairCommand()
 	}
 	switch s.pick(8) {
@@ -34,7 +34,7 @@ func (s *scenario) groupCommand() *command.Command {
 	}
 	if t.Replace {
 		t.MaxDelay = int64(s.pick(3)) * 2e9
-	} else if s.level() >= command.Level7 {
+	} else if s.level() >= level7 {
 		t.Unique = s.pick(8) == 0
 	}
 	return cmd
@@ -246,7 +246,7 @@ func TestGroupsInRandomLogs(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newScenario(t, 100+seed)
 			s.grouped, s.keeps, s.crowded, s.jobs = true, true, seed%5 == 4, s.jobs[:2+seed%2]
-			s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
+			s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level5}}})
 			for i := range steps {
 				if i == steps/3 {
 					s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})

@@ -57,9 +57,9 @@ func TestLockExcludesAcrossLevels(t *testing.T) {
 		job         string
 		lockRecords int
 	}{
-		"with a lock mode": {command.Level6, "j", 0},
-		"from level 5":     {command.Level5, "j", 1},
-		"with a long ID":   {command.Level6, strings.Repeat("j", 1_100), 1},
+		"with a lock mode": {level6, "j", 0},
+		"from level 5":     {level5, "j", 1},
+		"with a long ID":   {level6, strings.Repeat("j", 1_100), 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, 1)
@@ -70,7 +70,7 @@ func TestLockExcludesAcrossLevels(t *testing.T) {
 			s.triggerNow(c.job, "2")
 			edit := &command.Put{Job: c.job, BaseVersion: 1, Definition: &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_SKIP}}
 			s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: edit}}, announced("b", 1, "h"))
-			s.raiseTo(command.Level6)
+			s.raiseTo(level6)
 			s.f = newApplier(t, s.f.st, s.observe) // a restart
 			s.entry(announced("c", 1, "h"))
 			if len(s.live) != 1 || s.recordsWith("locks/j") != c.lockRecords || s.recordsWith("active/") != c.lockRecords {

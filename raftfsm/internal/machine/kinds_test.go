@@ -95,7 +95,7 @@ func TestKindsComeInSteps(t *testing.T) {
 	for seed := uint64(1); seed <= testlong.Size[uint64](1, 4); seed++ {
 		s := newScenario(t, seed)
 		s.grouped = true
-		s.raiseTo(command.Level5)
+		s.raiseTo(level5)
 		var puts []*command.Command
 		for i := range queryIndexStep + 40 { // the raise makes the first step; these sort before the scenario's jobs
 			puts = append(puts, putCommand(s.now, fmt.Sprint("idle-", i), &store.Definition{Handler: "idle"}))
@@ -104,7 +104,7 @@ func TestKindsComeInSteps(t *testing.T) {
 			s.step()
 		}
 		s.entry(puts...)
-		s.raiseTo(command.Level6)
+		s.raiseTo(level6)
 		steps := 0
 		for ; !s.kindTable().GetComplete(); steps++ {
 			s.step()
@@ -127,7 +127,7 @@ func putCommand(now int64, job string, def *store.Definition) *command.Command {
 func TestKindsOfLargeRecordsComeInSmallSteps(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 1)
-	s.raiseTo(command.Level5)
+	s.raiseTo(level5)
 	const n, size = 25, kindStepSize / 10
 	for i := range n {
 		job := fmt.Sprint("job-", i)
@@ -135,7 +135,7 @@ func TestKindsOfLargeRecordsComeInSmallSteps(t *testing.T) {
 		trigger := &command.Trigger{Job: job, Execution: store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, "x")}
 		s.entry(&command.Command{Now: s.now, Note: strings.Repeat("n", size), Body: &command.Command_Trigger{Trigger: trigger}})
 	}
-	s.raiseTo(command.Level6)
+	s.raiseTo(level6)
 	steps := 1
 	for ; !s.kindTable().Complete; steps++ {
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_IndexFailures{IndexFailures: &command.IndexFailures{}}})
@@ -149,7 +149,7 @@ func TestKindsOfLargeRecordsComeInSmallSteps(t *testing.T) {
 func TestUndoTakesBackANewKind(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 1)
-	s.raiseTo(command.Level6)
+	s.raiseTo(level6)
 	results := s.entry(
 		putCommand(s.now, "first", &store.Definition{Handler: "other"}), // so that the savepoint has a map of numbers
 		putCommand(s.now, "large", &store.Definition{Handler: "mail", Payload: make([]byte, store.MaxRecord)}),

@@ -57,7 +57,7 @@ func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlock
 		oneByOne := r.Loadable
 		if inBlocks {
 			eachBlock := r.LoadableBlocks
-			if from.Level() >= command.Level6 {
+			if from.Level() >= level6 {
 				eachBlock = from.IndexedBlocks
 			}
 			err := eachBlock(func(block []byte) error {

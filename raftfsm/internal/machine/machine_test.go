@@ -65,7 +65,6 @@ func untold(before, after watched, eff *command.Effects) (missing []string) {
 			want(c.Number == number && c.Check == after.applied.EventsCheck, "number of ", c)
 		}
 	}
-	want(eff.Raised == (before.applied.GetLevel() != after.applied.Level), "level")
 	return missing
 }
 
@@ -73,7 +72,7 @@ func untold(before, after watched, eff *command.Effects) (missing []string) {
 func TestEffectsTellWhatHasChanged(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
-		v := newVaried(t, seed, command.Level4, 0)
+		v := newVaried(t, seed, level4, 0)
 		v.kinds = append(v.kinds, v.nodeEnds, v.nodeEnds, v.announce, v.trigger)
 		after := v.watched()
 		for step := range 150 {
@@ -125,11 +124,11 @@ func TestLeftWorkOutlastsTheCommit(t *testing.T) {
 // A rehearsal answers as the higher level would, up to the first command that is accepted.
 func TestRehearse(t *testing.T) {
 	t.Parallel()
-	b := newBacklog(t, command.Level4, &store.Definition{Handler: "absent", Overlap: allowAll})
+	b := newBacklog(t, level4, &store.Definition{Handler: "absent", Overlap: allowAll})
 	b.trigger(1, &command.Trigger{At: 1})
 	move := &command.Command{Now: b.now, Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: "j", Execution: b.newest, At: b.now + minute}}}
 	tx := b.f.st.Begin()
-	results, err := Rehearse(tx, command.Level5, []*command.Command{cancelCommand("none"), move, move})
+	results, err := Rehearse(tx, level5, []*command.Command{cancelCommand("none"), move, move})
 	tx.Discard()
 	if err != nil || len(results) != 2 || results[0].Code != command.Code_CODE_NOT_FOUND || results[1].Code != command.Code_CODE_OK {
 		t.Errorf("%v, %v", results, err)

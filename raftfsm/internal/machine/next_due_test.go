@@ -61,12 +61,12 @@ func TestWhichDueTimesArePacked(t *testing.T) {
 		due     func(i int) int64
 		records int
 	}{
-		"a crowd":           {command.Level6, nil, same, packedRunMin - 1},
-		"two crowds, mixed": {command.Level6, nil, func(i int) int64 { return same(i) + int64(i%2) }, 2 * (packedRunMin - 1)},
-		"scattered times":   {command.Level6, nil, func(i int) int64 { return same(i) + int64(i) }, n},
-		"IDs out of order":  {command.Level6, slices.Reverse[[]string], same, n},
-		"a long ID":         {command.Level6, func(jobs []string) { jobs[n-1] += strings.Repeat("x", 3_000) }, same, packedRunMin},
-		"at level 5":        {command.Level5, nil, same, n},
+		"a crowd":           {level6, nil, same, packedRunMin - 1},
+		"two crowds, mixed": {level6, nil, func(i int) int64 { return same(i) + int64(i%2) }, 2 * (packedRunMin - 1)},
+		"scattered times":   {level6, nil, func(i int) int64 { return same(i) + int64(i) }, n},
+		"IDs out of order":  {level6, slices.Reverse[[]string], same, n},
+		"a long ID":         {level6, func(jobs []string) { jobs[n-1] += strings.Repeat("x", 3_000) }, same, packedRunMin},
+		"at level 5":        {level5, nil, same, n},
 	} {
 		s := newCrowd(t, 1, c.level, n)
 		if c.change != nil {
@@ -84,7 +84,7 @@ func TestWhichDueTimesArePacked(t *testing.T) {
 func TestCrowdMovesToPages(t *testing.T) {
 	t.Parallel()
 	for seed := range testlong.Size[uint64](1, 3) {
-		s := newCrowd(t, seed, command.Level5, 24)
+		s := newCrowd(t, seed, level5, 24)
 		packed := 0
 		for i := range 150 {
 			from := s.pick(len(s.jobs))
@@ -92,7 +92,7 @@ func TestCrowdMovesToPages(t *testing.T) {
 			soon := (s.now/second + 2) * second
 			switch {
 			case i == 40:
-				s.raiseTo(command.Level6)
+				s.raiseTo(level6)
 			case i%8 == 0:
 				s.putCrowd(some, func(int) int64 { return soon })
 			case i%4 == 2:
@@ -118,7 +118,7 @@ func TestCrowdMovesToPages(t *testing.T) {
 // A restore loads no pages, so each due time gets a record, whether it has passed or not.
 func TestRestoreUnpacksDueTimes(t *testing.T) {
 	for _, p := range []Preparation{{}, {CarryOn: true}} {
-		old := newCrowd(t, 1, command.Level6, 30)
+		old := newCrowd(t, 1, level6, 30)
 		old.putCrowd(old.jobs, func(int) int64 { return old.now })
 		old.fireCrowd(old.jobs[:20], old.now+minute)
 		prepared := memoryStore(t)
@@ -130,7 +130,7 @@ func TestRestoreUnpacksDueTimes(t *testing.T) {
 		if _, err := PrepareRestore(t.Context(), prepared, p); err != nil {
 			t.Fatal(err)
 		}
-		s := newCrowd(t, 2, command.Level6, 30)
+		s := newCrowd(t, 2, level6, 30)
 		for _, c := range loads(t, prepared, "restore", p.Now) {
 			c.GetLoad().CarryOn = p.CarryOn
 			if res := s.entry(c)[0]; res.Code != command.Code_CODE_OK {

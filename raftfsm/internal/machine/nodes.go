@@ -17,7 +17,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Expired && old.Incarnation == c.Incarnation {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: fmt.Sprintf("the lease of node %q ran out: it comes back as a new incarnation", c.Node)}, nil
 	}
-	if clusterLevel := command.LevelOf(e.applied); max(c.Features, command.LevelFirst) < clusterLevel {
+	if clusterLevel := e.level(); max(c.Features, level1) < clusterLevel {
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: fmt.Sprintf("node %q runs an older Chronos (feature level %d) than the cluster has come to use (%d); upgrade it", c.Node, c.Features, clusterLevel)}, nil
 	}
 	rec := &store.Session{
@@ -267,11 +267,10 @@ func (e *entry) raiseLevel(c *command.Raise) (*command.Result, error) {
 	if err := command.CheckLevel(c.Level, e.m.level); err != nil { // this release is too old to apply what follows
 		return nil, err
 	}
-	if c.Level <= command.LevelOf(e.applied) {
+	if c.Level <= e.level() {
 		return &command.Result{}, nil
 	}
 	e.applied.Level = c.Level
-	e.eff.Raised = true
 	return &command.Result{Changed: true}, e.beginQueryIndex()
 }
 

@@ -19,9 +19,6 @@ import (
 const (
 	// longBuffer is the length of a buffer from which its record counts as long.
 	longBuffer = 64
-	// overfullBuffer is the length from which a buffer slows older releases down by seconds. Soon after, its
-	// record is full, and the job's executions block each other.
-	overfullBuffer = 10_000
 	// bufferMax is more than an overlap policy puts into a buffer.
 	bufferMax = 2 * bufferDefault
 	// envelopeSize is what the store adds to a record.
@@ -71,11 +68,7 @@ func (e *entry) writeLongSchedules() error {
 		return nil
 	}
 	for _, job := range slices.Sorted(maps.Keys(e.longSchedules)) {
-		long := e.longSchedules[job]
-		if len(long.state.Buffer) > overfullBuffer {
-			e.m.hasOverfullBuffer.Store(true)
-		}
-		if long.changed {
+		if long := e.longSchedules[job]; long.changed {
 			if err := e.tx.PutSchedule(job, long.state); err != nil {
 				return err
 			}
@@ -83,10 +76,6 @@ func (e *entry) writeLongSchedules() error {
 	}
 	return nil
 }
-
-// NeedsLevel5 reports whether a log entry since the start has met a job with a longer buffer than older
-// releases can handle. Only feature level 5 lets such a job work off its executions.
-func (m *Machine) NeedsLevel5() bool { return m.hasOverfullBuffer.Load() }
 
 // isLong reports whether a schedule record is written only at the end of the log entry.
 func (e *entry) isLong(st *store.Schedule) bool {
@@ -113,21 +102,6 @@ func copySchedule(st *store.Schedule) *store.Schedule {
 	st.Buffer = buffer
 	out.Buffer = buffer
 	return out
-}
-
-// MayOverfillBuffer reports whether an edit below feature level 5 can make NeedsLevel5 true: it forbids
-// overlaps for a job with more active executions than the buffer of an older release can take.
-func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool {
-	if before == nil || int(st.GetActive())+len(st.GetBuffer()) <= overfullBuffer {
-		return false
-	}
-	for _, origin := range []store.Origin{store.Origin_ORIGIN_SCHEDULE, store.Origin_ORIGIN_TRIGGER} {
-		x := &store.Execution{Origin: origin}
-		if overlapOf(before, x) == store.Overlap_OVERLAP_ALLOW_ALL && overlapOf(after, x) != store.Overlap_OVERLAP_ALLOW_ALL {
-			return true
-		}
-	}
-	return false
 }
 
 // shortenBuffer moves executions from the end of a buffer that is too long to the queue of the job. Only an

@@ -39,7 +39,7 @@ const digestAfterOverflow = 0x28a4ebeaee862171
 func TestBufferOverflowAtLevel4(t *testing.T) {
 	t.Parallel()
 	const n, fit = 2_600, 2_300
-	b := newBacklog(t, command.Level4, keyed(&store.Definition{Handler: "h", Overlap: allowAll}))
+	b := newBacklog(t, level4, keyed(&store.Definition{Handler: "h", Overlap: allowAll}))
 	b.add(n, func(exec string) *command.Command { // long keys fill the record sooner
 		return triggerCommand(&command.Trigger{Job: "j", Execution: exec + strings.Repeat("x", store.MaxRecord/fit-len(exec)-3)})
 	})
@@ -56,33 +56,11 @@ func TestBufferOverflowAtLevel4(t *testing.T) {
 	}
 	sameDerived(t, b.f)
 
-	b.commit(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
+	b.commit(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level5}}})
 	b.finish(store.Status_STATUS_SUCCEEDED)
 	_, st = b.state("j")
 	if len(st.Buffer) != bufferMax || store.Unfinished(st) != n-3 {
 		t.Errorf("%d are buffered, of %d", len(st.Buffer), store.Unfinished(st))
-	}
-}
-
-func TestMayOverfillBuffer(t *testing.T) {
-	t.Parallel()
-	all, none := &store.Definition{Overlap: allowAll}, &store.Definition{}
-	onlyScheduled := &store.Definition{Overlap: allowAll, HasTriggerOverlap: true}
-	for name, c := range map[string]struct {
-		before, after *store.Definition
-		active        uint64
-		want          bool
-	}{
-		"overlaps are forbidden":     {all, none, overfullBuffer + 1, true},
-		"only those of triggers are": {all, onlyScheduled, overfullBuffer + 1, true},
-		"few are active":             {all, none, overfullBuffer, false},
-		"they stay allowed":          {all, all, overfullBuffer + 1, false},
-		"they were forbidden":        {none, none, overfullBuffer + 1, false},
-		"the job is new":             {nil, none, overfullBuffer + 1, false},
-	} {
-		if got := MayOverfillBuffer(c.before, c.after, &store.Schedule{Active: c.active}); got != c.want {
-			t.Errorf("%s: %t", name, got)
-		}
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func TestJobsAtTheirLimitCostNothing(t *testing.T) {
 	t.Parallel()
 	steps := func(jobs int) int {
-		b := newBacklog(t, command.Level6, &store.Definition{Handler: "h"})
+		b := newBacklog(t, level6, &store.Definition{Handler: "h"})
 		b.commit(announced("b", 1_000, "limited"))
 		for i := range jobs {
 			job := fmt.Sprint("limited-", i)

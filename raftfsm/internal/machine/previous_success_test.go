@@ -21,7 +21,7 @@ func (a *auditor) successes(id string, rec *store.Job, st *store.Schedule) error
 		newest[store.KeyTarget(exec)] = exec
 		x, err := a.r.Execution(id, exec)
 		hasComeBack := rec.Generation <= a.deletedUpTo[id]
-		if err == nil && x == nil && hasComeBack && a.level <= command.Level6 {
+		if err == nil && x == nil && hasComeBack && a.level <= level6 {
 			a.staleSuccesses[ledgerKey{id, exec}] = true // see TestJobComesBackAfterItsSuccessWasRemoved
 		}
 		if a.staleSuccesses[ledgerKey{id, exec}] {

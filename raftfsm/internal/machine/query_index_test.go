@@ -30,7 +30,7 @@ func (s *scenario) raiseTo(level uint32) {
 func TestQueryIndexReplacesFailureIndex(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 21)
-	s.raiseTo(command.Level4)
+	s.raiseTo(level4)
 	s.entry(indexFailures(0))
 	due := make([]int64, 200)
 	for round := range 6 { // more records than the first step takes, which come before those of the other jobs
@@ -48,7 +48,7 @@ func TestQueryIndexReplacesFailureIndex(t *testing.T) {
 	if _, entries := failureIndex(t, s.f.st); entries == 0 || s.queryIndex() != nil {
 		t.Fatalf("at level 4 there are %d failures, and the query index is %v", entries, s.queryIndex())
 	}
-	s.raiseTo(command.Level5)
+	s.raiseTo(level5)
 	steps := 0
 	for ; !s.queryIndex().GetComplete(); steps++ {
 		s.step()
@@ -74,7 +74,7 @@ func TestQueryIndexReplacesFailureIndex(t *testing.T) {
 func TestQueryIndexOfBackup(t *testing.T) {
 	t.Parallel()
 	old := newScenario(t, 22)
-	old.raiseTo(command.Level5)
+	old.raiseTo(level5)
 	for range 200 {
 		old.step()
 	}
@@ -82,7 +82,7 @@ func TestQueryIndexOfBackup(t *testing.T) {
 	for _, oneEntry := range []bool{false, true} {
 		s := newScenario(t, 23)
 		s.now, s.inc["a"] = old.now, 1
-		s.raiseTo(command.Level5)
+		s.raiseTo(level5)
 		s.entry(announced("a", 3))
 		parts := loads(t, prepared, "restore", s.now)
 		if oneEntry {

@@ -45,10 +45,10 @@ func TestRecord(t *testing.T) {
 	if err := os.Mkdir(*recordInto, 0o700); err != nil { // a recording is never written again
 		t.Fatal(err)
 	}
-	for level := command.LevelFirst; level <= command.Level; level++ {
+	for level := level1; level <= command.Level; level++ {
 		for seed, burst := range []int{0, 0, 0, 0, 0, 0, workMax + 100} {
 			v := newVaried(t, uint64(seed), level, burst)
-			v.busy = level >= command.Level5 && seed%2 == 1
+			v.busy = level >= level5 && seed%2 == 1
 			v.steps(200)
 			writeRecording(t, filepath.Join(*recordInto, fmt.Sprintf("level%d-varied%d.gz", level, seed)), v.logs)
 		}

@@ -151,7 +151,7 @@ func (r recording) replayOn(d *digester) error {
 		}
 		batch, _ := command.Decode(want.data)
 		return fmt.Errorf("entry %d at feature level %d: the same state: %t, the same results and effects: %t, error: %v\n%.2000v",
-			i+1, command.LevelOf(d.st.Applied()), got.state == want.state, got.outcome == want.outcome, err, batch)
+			i+1, max(d.st.Applied().GetLevel(), level1), got.state == want.state, got.outcome == want.outcome, err, batch)
 	}
 	return nil
 }

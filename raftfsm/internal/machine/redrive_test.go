@@ -41,7 +41,7 @@ func TestLateRedriveOnEveryNode(t *testing.T) {
 
 func TestRedriveBringsBackOnlyAJobThatRemovedItself(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{command.Level4, command.Level5} {
+	for _, level := range []uint32{level4, level5} {
 		for _, byCaller := range []bool{false, true} {
 			b := newBacklog(t, level, &store.Definition{Handler: "h", RemoveAfter: true})
 			b.trigger(1, &command.Trigger{})
@@ -54,7 +54,7 @@ func TestRedriveBringsBackOnlyAJobThatRemovedItself(t *testing.T) {
 			if rec, _ := b.state("j"); !rec.Deleted {
 				t.Fatal("the job is not deleted")
 			}
-			b.raiseTo(command.Level5)
+			b.raiseTo(level5)
 			res := b.commit(&command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: b.newest}}})[0]
 			if res.Changed == byCaller {
 				t.Errorf("deleted at level %d, by a caller: %v; the redrive answers %v", level, byCaller, res)
@@ -87,7 +87,7 @@ func TestRedriveStaysBehindTheQueue(t *testing.T) {
 // brings the job back with the key of that success still in NewestSuccesses. That key keeps an
 // older execution that succeeds from becoming the newest success.
 func TestJobComesBackAfterItsSuccessWasRemoved(t *testing.T) {
-	for _, level := range []uint32{command.Level6, command.Level} {
+	for _, level := range []uint32{level6, command.Level} {
 		b := newBacklog(t, level, &store.Definition{Handler: "h", RemoveAfter: true, Overlap: allowAll})
 		b.trigger(1, &command.Trigger{HasPayload: true})
 		clear(b.live) // it keeps running
@@ -111,7 +111,7 @@ func TestJobComesBackAfterItsSuccessWasRemoved(t *testing.T) {
 			t.Errorf("level %d: the redriven execution is {%v}", level, x)
 		}
 		want := b.oldest
-		if level <= command.Level6 {
+		if level <= level6 {
 			want = b.newest
 		}
 		if _, st := b.state("j"); !slices.Equal(st.NewestSuccesses, []string{want}) {

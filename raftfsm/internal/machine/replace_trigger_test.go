@@ -29,7 +29,7 @@ func TestReplacementOutlivesEarlierSweep(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBacklog(t, command.Level5, &store.Definition{Handler: "h", Overlap: oneByOne})
+			b := newBacklog(t, level5, &store.Definition{Handler: "h", Overlap: oneByOne})
 			b.trigger(2, &command.Trigger{Group: "x"})
 			firstInLine := b.newest
 			b.trigger(groupSweepMax, &command.Trigger{Group: "x"}) // the sweep leaves the last to the next entry

@@ -89,7 +89,7 @@ func TestReplayVaried(t *testing.T) {
 	for n := range uint64(*replayEntries / 100) {
 		seed := testseed.Seed(t)*1_000 + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			v := newVaried(t, seed, []uint32{command.Level, command.Level5, command.Level6}[n%3], 0)
+			v := newVaried(t, seed, []uint32{command.Level, level5, level6}[n%3], 0)
 			for i := range 150 {
 				if i == 75 {
 					v.raise(command.Level)

@@ -106,7 +106,7 @@ func TestPruneExpiredLeavesWhatPruneLeaves(t *testing.T) {
 		}
 		seed := testseed.Seed(t)*1_000 + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			v := newVaried(t, seed, []uint32{command.Level, command.Level5, command.Level4}[n%3], 0)
+			v := newVaried(t, seed, []uint32{command.Level, level5, level4}[n%3], 0)
 			began := v.now
 			v.steps(60)
 			v.raise(command.Level)

@@ -87,7 +87,7 @@ func TestPruneFindsTheRestAgain(t *testing.T) {
 // TestPruneVersions removes 1,200 versions in three steps, and keeps the one that an attempt uses.
 func TestPruneVersions(t *testing.T) {
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level4}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 1, Handlers: []string{"h"}, Features: command.Level}}})
 	for v := range uint64(1_200) {
 		s.now += 1e9
@@ -257,7 +257,7 @@ func TestRetentionPassesWaitingTriggersOnce(t *testing.T) {
 // Below feature level 4, a Prune looks behind any number of unfinished executions, as older releases do.
 func TestPruneLooksAtAllBelowLevel4(t *testing.T) {
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level3}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level3}}})
 	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 	var last string
 	for range skipsBeforeStop/500 + 1 { // no node runs them
@@ -282,7 +282,7 @@ func TestRetentionOfManyItemsTakesLinearWork(t *testing.T) {
 	t.Parallel()
 	const items, perStep = 2_000, 100
 	for name, with := range map[string]*command.Trigger{"plain": {}, "timed": {At: 1}} {
-		b := newBacklog(t, command.Level5, &store.Definition{Handler: "absent", Overlap: allowAll})
+		b := newBacklog(t, level5, &store.Definition{Handler: "absent", Overlap: allowAll})
 		b.trigger(items, with)
 		for b.commit(&command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: "j", DropTriggers: true}}})[0].Count > 0 {
 		}

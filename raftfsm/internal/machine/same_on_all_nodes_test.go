@@ -117,7 +117,7 @@ func TestRestartDuringAbortedRestore(t *testing.T) {
 // are gone.
 func TestPruneBelowLevel4(t *testing.T) {
 	s := newScenario(t, 1)
-	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level3}}})
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: level3}}})
 	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 	for i := range 3 * attachmentsMax {
 		exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprint(i))

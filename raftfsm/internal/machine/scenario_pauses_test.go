@@ -10,15 +10,15 @@ import (
 )
 
 // level is the feature level of the scenario's state.
-func (s *scenario) level() uint32 { return command.LevelOf(s.f.st.Applied()) }
+func (s *scenario) level() uint32 { return max(s.f.st.Applied().GetLevel(), level1) }
 
 // pauseOrSkip pauses a job, for good or for a while, or skips its next run.
 func (s *scenario) pauseOrSkip() *command.Command {
 	pause := &command.Pause{Job: s.job()}
-	if s.level() < command.Level4 {
+	if s.level() < level4 {
 		return &command.Command{Body: &command.Command_Pause{Pause: pause}}
 	}
-	pause.HoldAll = s.level() >= command.Level5 && s.pick(3) == 0
+	pause.HoldAll = s.level() >= level5 && s.pick(3) == 0
 	switch s.pick(3) {
 	case 0:
 		pause.Until = s.now + int64(s.pick(5000))*1e6
@@ -39,7 +39,7 @@ func (s *scenario) endPause(e store.DueEntry) *command.Command {
 
 // placeRate gives some jobs with a concurrency key a rate.
 func (s *scenario) placeRate(def *store.Definition) {
-	if s.level() < command.Level4 || s.pick(2) == 0 {
+	if s.level() < level4 || s.pick(2) == 0 {
 		return
 	}
 	def.RateLimit, def.RatePeriod = int64(1+s.pick(4)), []int64{2e9, 5e9}[s.pick(2)]

@@ -126,7 +126,7 @@ func (a *auditor) groupSchedules(job string, st *store.Schedule) error {
 		}
 		isLeftOver := g.Removed && ((g.State.Active == 0 && !servesRedrive) || g.State.NextDue != never || len(keptBy(g)) > 0)
 		isStuck := !g.Removed && g.State.NextDue == never && g.State.Active == 0 && !g.State.Exhausted
-		isTooNew := a.level < command.Level8 && (g.ExcusedThrough != 0 || g.LeftAfter != 0 || g.WaitedInVain != 0) // an older node would differ
+		isTooNew := a.level < level8 && (g.ExcusedThrough != 0 || g.LeftAfter != 0 || g.WaitedInVain != 0) // an older node would differ
 		if isLeftOver || isStuck || isTooNew {
 			return fmt.Errorf("the schedule of %s is {%v}", group, g)
 		}

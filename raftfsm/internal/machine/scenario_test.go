@@ -187,14 +187,14 @@ func (s *scenario) command() *command.Command {
 		})
 	case k < 89:
 		return s.someExecution(func(job, exec string) *command.Command {
-			return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, StartOver: s.saves && s.pick(3) == 0, Queue: s.level() >= command.Level5 && len(s.logs)%2 == 0}}}
+			return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, StartOver: s.saves && s.pick(3) == 0, Queue: s.level() >= level5 && len(s.logs)%2 == 0}}}
 		})
 	case k < 93:
 		prune := &command.Prune{Job: s.job(), Before: s.now - 30e9, Keep: 20, Limit: uint32(1 + s.pick(10))}
-		if s.level() >= command.Level4 {
+		if s.level() >= level4 {
 			prune.KeepVersions, prune.ReplacedBefore = uint64(s.pick(4)), s.now-int64(s.pick(5))*1e9
 		}
-		if k == 92 && s.level() >= command.Level6 {
+		if k == 92 && s.level() >= level6 {
 			return s.pruneExpired(prune.Before)
 		}
 		return &command.Command{Body: &command.Command_Prune{Prune: prune}}
@@ -210,10 +210,10 @@ func (s *scenario) command() *command.Command {
 		}
 		return &command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: node, Incarnation: s.inc[node]}}}
 	default:
-		if s.level() >= command.Level4 && s.pick(2) == 0 {
+		if s.level() >= level4 && s.pick(2) == 0 {
 			return &command.Command{Body: &command.Command_IndexFailures{IndexFailures: &command.IndexFailures{Limit: uint32(s.pick(30))}}}
 		}
-		if s.level() >= command.Level4 {
+		if s.level() >= level4 {
 			return s.pruneEvents()
 		}
 		return &command.Command{Body: &command.Command_Barrier{Barrier: &command.Barrier{}}}
@@ -253,7 +253,7 @@ func (s *scenario) put() *command.Command {
 		Retry:       &store.Retry{MaxAttempts: int32(1 + s.pick(3)), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		RemoveAfter: s.pick(8) == 0, PauseOnFailure: s.pick(10) == 0,
 	}
-	if s.level() >= command.Level4 && !def.PauseOnFailure {
+	if s.level() >= level4 && !def.PauseOnFailure {
 		def.PauseAfterFailures = int32(s.pick(4))
 	}
 	switch s.pick(6) {
@@ -279,10 +279,10 @@ func (s *scenario) put() *command.Command {
 	if s.grouped {
 		def.PerGroup = int64(s.pick(4))
 	}
-	if s.grouped && s.level() >= command.Level6 {
+	if s.grouped && s.level() >= level6 {
 		def.Parallel, def.PauseGroupOnFailure = int64(s.pick(3)), s.pick(2) == 0
 	}
-	if s.grouped && s.level() >= command.Level7 && s.pick(2) == 0 {
+	if s.grouped && s.level() >= level7 && s.pick(2) == 0 {
 		def.RatePerGroup, def.RatePeriod = int64(1+s.pick(2)), 5*second
 	}
 	put := &command.Put{Job: job, Definition: def, NextDue: s.now + int64(s.pick(3000))*1e6, BaseDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
@@ -403,12 +403,12 @@ func (s *scenario) report() *command.Command {
 			Job: a.Job, Execution: a.Exec, Token: token, Status: status, Started: s.now - 1e6, Ended: s.now,
 			RetryAt: s.now + int64(s.pick(5))*1e9, Permanent: s.pick(8) == 0, Snooze: s.pick(8) == 0,
 			Error: "it went wrong", Output: s.output(), Log: s.logged(), PauseJob: s.pick(20) == 0, Stuck: s.pick(20) == 0,
-			Declined: status == store.Status_STATUS_FAILED && token%2 == 0 && s.f.st.Level() >= command.Level6,
+			Declined: status == store.Status_STATUS_FAILED && token%2 == 0 && s.f.st.Level() >= level6,
 		}
-		if s.f.st.Level() >= command.Level7 {
+		if s.f.st.Level() >= level7 {
 			finish.StandbyFor = second
 		}
-		if status == store.Status_STATUS_FAILED && token%4 == 1 && s.f.st.Level() >= command.Level6 {
+		if status == store.Status_STATUS_FAILED && token%4 == 1 && s.f.st.Level() >= level6 {
 			finish.Snooze, finish.Sleep, finish.Permanent = true, true, false
 		}
 		return &command.Command{Body: &command.Command_Finish{Finish: finish}}

@@ -36,7 +36,7 @@ type varied struct {
 // newVaried begins a scenario at a feature level. burst may be 0.
 func newVaried(t testing.TB, seed uint64, level uint32, burst int) *varied {
 	v := &varied{scenario: newScenario(t, seed), burst: burst, leavesOut: seed%2 == 1}
-	v.keeps, v.saves, v.follows, v.grouped = true, v.oneIn(2), v.oneIn(3), level >= command.Level5 && v.oneIn(2)
+	v.keeps, v.saves, v.follows, v.grouped = true, v.oneIn(2), v.oneIn(3), level >= level5 && v.oneIn(2)
 	v.drifts, v.hasty = v.oneIn(3), v.oneIn(8)
 	v.isCramped = burst == 0 && v.oneIn(8)
 	if v.isCramped {
@@ -67,7 +67,7 @@ func oneOf[T any](v *varied, all ...T) T { return all[v.pick(len(all))] }
 func (v *varied) oneIn(n int) bool { return v.pick(n) == 0 }
 
 func (v *varied) raise(level uint32) {
-	if level > command.LevelFirst {
+	if level > level1 {
 		v.commit(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: level}}})
 	}
 }
@@ -90,7 +90,7 @@ func (v *varied) steps(n int) {
 		for range oneOf(v, 1, 1, 1, 2, 4) {
 			cmds = append(cmds, oneOf(v, v.kinds...)())
 		}
-		if v.level() >= command.Level7 && v.oneIn(6) {
+		if v.level() >= level7 && v.oneIn(6) {
 			cmds = append(cmds, v.limitJobs())
 		}
 		if v.burst > 0 && v.oneIn(8) {
@@ -197,7 +197,7 @@ func (v *varied) allTraits() []func(*store.Definition) {
 		func(d *store.Definition) { d.BufferMax, d.PerGroup = int64(v.pick(3)), int64(v.pick(3)) },
 		v.follow,
 		func(d *store.Definition) {
-			if v.level() >= command.Level6 {
+			if v.level() >= level6 {
 				d.Parallel, d.PauseGroupOnFailure = int64(v.pick(3)), v.oneIn(2)
 			}
 		},
@@ -231,7 +231,7 @@ func (v *varied) complete(put *command.Put) *command.Command {
 	if rec, st := v.state(put.Job); rec != nil && !rec.Deleted {
 		put.BaseVersion, put.BaseDue, put.BaseWithdrawn = rec.Version, (&jobState{state: st}).nextDue(), st.Withdrawn
 	}
-	if v.level() >= command.Level8 && v.oneIn(2) {
+	if v.level() >= level8 && v.oneIn(2) {
 		put.Definition.Misfire = store.Misfire_MISFIRE_ALL
 		if rec, st := v.state(put.Job); st.RemovedByItself {
 			put.ReturnsFrom = rec.Version
@@ -329,7 +329,7 @@ func (v *varied) results() (cmds []*command.Command) {
 		delete(v.live, key)
 		cmds = append(cmds, &command.Command{Now: v.now, Body: &command.Command_Finish{Finish: &command.Finish{
 			Job: a.Job, Execution: a.Exec, Token: a.Execution.Token, Status: status, Started: v.now, Ended: v.now, RetryAt: v.now + second,
-			Declined: status == store.Status_STATUS_FAILED && a.Execution.Token%2 == 0 && v.f.st.Level() >= command.Level6,
+			Declined: status == store.Status_STATUS_FAILED && a.Execution.Token%2 == 0 && v.f.st.Level() >= level6,
 		}}})
 	}
 	return cmds
@@ -383,7 +383,7 @@ func (v *varied) repair() *command.Command {
 		return &command.Command{Body: &command.Command_DropResults{DropResults: drop}}
 	case v.mayMakeUp(one.x):
 		return v.makeUp(job, one)
-	case one.x.Wait == onNode && v.level() >= command.Level8 && v.oneIn(4):
+	case one.x.Wait == onNode && v.level() >= level8 && v.oneIn(4):
 		keep := &command.KeepPayload{Job: job, Execution: one.exec, Token: one.x.Token, Replace: v.level() >= command.Level9}
 		return &command.Command{Body: &command.Command_KeepPayload{KeepPayload: keep}}
 	case !isUnfinished(one.x):
@@ -400,7 +400,7 @@ func (v *varied) repair() *command.Command {
 }
 
 func (v *varied) mayMakeUp(x *store.Execution) bool {
-	return store.NeverRan(x) && v.level() >= command.Level8
+	return store.NeverRan(x) && v.level() >= level8
 }
 
 // makeUp runs a record that never ran, or one end of its range.
@@ -445,11 +445,11 @@ func (v *varied) correct() *command.Command {
 }
 
 func (v *varied) prune() *command.Command {
-	if v.level() >= command.Level8 && v.oneIn(2) {
+	if v.level() >= level8 && v.oneIn(2) {
 		shed := &command.Shed{Executions: v.pruneExpired(never).GetPruneExpired().Executions, OnlyDetails: v.oneIn(3)}
 		return &command.Command{Body: &command.Command_Shed{Shed: shed}}
 	}
-	if v.level() >= command.Level6 && v.oneIn(2) {
+	if v.level() >= level6 && v.oneIn(2) {
 		return v.pruneExpired(oneOf(v, v.now, v.now-10*second))
 	}
 	return &command.Command{Body: &command.Command_Prune{Prune: &command.Prune{
@@ -518,17 +518,17 @@ func (s *scenario) view(read func(*store.Reader) error) {
 
 // fieldLevels has the feature level of each command and field that the first release did not know.
 var fieldLevels = map[uint32]string{
-	command.Level2: "Command.forget Command.hold Open.labels Definition.node_labels Definition.every_node Definition.sticky " +
+	level2: "Command.forget Command.hold Open.labels Definition.node_labels Definition.every_node Definition.sticky " +
 		"Definition.concurrency_key Definition.concurrency_limit Definition.succeed_within",
-	command.Level3: "Retry.max_lost",
-	command.Level4: "Command.start_triggers Command.move_trigger Command.skip_run Command.check_rate Command.checkpoint Command.report_progress " +
+	level3: "Retry.max_lost",
+	level4: "Command.start_triggers Command.move_trigger Command.skip_run Command.check_rate Command.checkpoint Command.report_progress " +
 		"Command.index_failures Command.prune_events Command.cancel_backfill Trigger.at Pause.until Resume.expect_until Delete.drop_triggers " +
 		"Backfill.counted Cancel.unless_started Finish.log Finish.progress HandBack.output HandBack.log Prune.keep_versions Prune.replaced_before " +
 		"Redrive.start_over Definition.follow Definition.trigger_overlap Definition.has_trigger_overlap Definition.pause_after_failures " +
 		"Definition.rate_limit Definition.rate_period",
-	command.Level5: "Command.free_slot Command.rewind_queued Trigger.group Trigger.replace Trigger.max_delay Pause.hold_all Delete.retired " +
+	level5: "Command.free_slot Command.rewind_queued Trigger.group Trigger.replace Trigger.max_delay Pause.hold_all Delete.retired " +
 		"Ready.missed Redrive.queue ReportProgress.log Definition.per_group",
-	command.Level6: "Command.prune_expired Finish.retry Finish.sleep",
+	level6: "Command.prune_expired Finish.retry Finish.sleep",
 }
 
 // fitLevel clears the fields of a command that a feature level does not know, and reports whether a command is left.
@@ -543,7 +543,7 @@ func fitLevel(c *command.Command, level uint32) bool {
 	fit = func(m protoreflect.Message) {
 		m.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 			name := string(field.Parent().Name() + "." + field.Name())
-			queues := field.Name() == "overlap" && value.Enum() == oneByOne.Number() && level < command.Level4
+			queues := field.Name() == "overlap" && value.Enum() == oneByOne.Number() && level < level4
 			if queues || slices.Contains(unknown, name) {
 				m.Clear(field)
 			} else if field.Message() != nil && !field.IsList() {

@@ -139,9 +139,9 @@ func TestRepeatedTriggerAfterChange(t *testing.T) {
 		node    string // in the answer
 		records uint64
 	}{
-		"a node joins":            {command.Level4, join, "b", 1},
-		"a node joins at level 2": {command.Level2, join, "a", 2},
-		"EveryNode is turned off": {command.Level4, edit, "b", 1},
+		"a node joins":            {level4, join, "b", 1},
+		"a node joins at level 2": {level2, join, "a", 2},
+		"EveryNode is turned off": {level4, edit, "b", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, 1)
@@ -165,7 +165,7 @@ func TestRepeatedTriggerAfterChange(t *testing.T) {
 // The shortcut for a new trigger's key never takes a repeated trigger for a new one, however it comes back.
 func TestRepeatedTriggerWithoutID(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		s := newCrowd(t, 1, command.Level6, 0)
+		s := newCrowd(t, 1, level6, 0)
 		s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 		s.now++
 		for _, id := range []string{"1", "3", "2"} {
@@ -186,7 +186,7 @@ func TestRepeatedTriggerWithoutID(t *testing.T) {
 }
 
 func TestRetiredJobRefusesTriggers(t *testing.T) {
-	s := newCrowd(t, 1, command.Level6, 0)
+	s := newCrowd(t, 1, level6, 0)
 	def := &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL}
 	s.putNow("j", def)
 	s.triggerNow("j", "1")

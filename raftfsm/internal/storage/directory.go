@@ -85,7 +85,6 @@ type Directory struct {
 	Node      string // the name of the node
 	Epoch     mesh.Epoch
 	Identity  string   // of the cluster, "" if the files have none
-	Grown     bool     // the directory of a single process has become this member
 	Since     uint64   // Seat.Since of this node at the start, or mesh.Joining
 	Survivors []string // the nodes of the peers file, if this start has found one
 	State     *store.Store
@@ -138,7 +137,7 @@ func Open(cfg Config) (*Directory, error) {
 		d.Epoch = EpochOf(r.conf)
 		d.Identity = IdentityOf(r.conf)
 	}
-	d.Grown, d.Since = r.grown, d.readSince(r.conf)
+	d.Since = d.readSince(r.conf)
 	d.startPoint = r.startPoint
 	d.pendingMark = r.pendingMark
 	d.hadTornCopy = readTornCopy(cfg.Dir) != nil

@@ -21,7 +21,7 @@ func (k *Keeper) FitResults(cmds []*command.Command) (now, later []*command.Comm
 		f := c.GetFinish()
 		if f != nil && r.cutsFailures() && (f.Status != store.Status_STATUS_SUCCEEDED || r.IsFull) {
 			c = withoutDetails(c)
-			c.GetFinish().ShortHistory = k.dir.State.Level() >= command.Level7
+			c.GetFinish().ShortHistory = true
 		}
 		if f != nil && r.holdsResults() && k.refusesAny([]*command.Command{c}, r.IsFull) {
 			later = append(later, c)

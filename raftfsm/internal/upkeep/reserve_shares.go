@@ -116,6 +116,11 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		job = b.KeepPayload.Job
 	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_LimitJobs, *command.Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
+	case *command.Command_Raise:
+		if b.Raise.Level > command.Level9 {
+			return noReserve, nil
+		}
+		return wholeReserve, nil // a node starts with old data
 	case *command.Command_Barrier:
 		if len(c.Id) == 0 { // of the node itself, which needs one to start
 			return wholeReserve, nil

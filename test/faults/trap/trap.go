@@ -32,33 +32,19 @@ func Period(jobs int, needs time.Duration) time.Duration {
 
 // Aim says where the state machine stops.
 type Aim struct {
-	// Migration raises the feature level to 6, and stops the state machine while it converts jobs to the records
-	// of that level. Without Migration, the state machine stops in a crowd whose jobs are already converted.
-	Migration bool
-	// Jobs is how many jobs the state machine must have converted before it stops or, without Migration, have
-	// fired for the due time for which the other jobs still wait.
+	// Jobs is how many jobs the state machine must have fired for the due time for which the other jobs still wait.
 	Jobs int
-	// Retry may name a job whose retries start as soon as Migration has raised the level.
-	Retry string
 }
 
 // Census describes the state at which the state machine has stopped.
 type Census struct {
 	Waiting, Passed int // jobs that have the crowd's earliest next due time, and jobs with a later one
-	Packed          int // jobs whose next due time is packed
 
-	// Witness is the job that fires last among the unconverted jobs or, without Aim.Migration, among the jobs that
-	// wait with a packed due time. Due is its next due time. Log entries in flight may still fire it. So a fault
+	// Witness is the job that fires last among those that wait with a packed due time. Due is its next due time. Log entries in flight may still fire it. So a fault
 	// has hit the middle of the crowd only if the witness's record for Due was created after the fault.
 	Witness string
 	Due     int64
-
-	OldAttempts, NewAttempts int // attempts on a node without a lock mode, and attempts with a lock mode
 }
-
-// MidMigration reports whether some jobs are converted to feature level 6, while at least one job and one
-// attempt are not.
-func (c Census) MidMigration() bool { return c.Packed > 0 && c.Witness != "" && c.OldAttempts > 0 }
 
 // Trap stops the state machine of one scheduler. The zero value is ready for Install.
 type Trap struct{ armed atomic.Pointer[armed] }
@@ -66,7 +52,7 @@ type Trap struct{ armed atomic.Pointer[armed] }
 type armed struct {
 	Aim
 	node   *raftfsm.Node
-	fired  map[string]bool // the jobs that have fired at level 6; only the state machine's goroutine uses it
+	fired  map[string]bool // the jobs that have fired; only the state machine's goroutine uses it
 	caught chan catch
 }
 
@@ -97,15 +83,6 @@ func (t *Trap) Install(c *raftfsm.Config) {
 func (t *Trap) Spring(ctx context.Context, s *chronos.Scheduler, aim Aim) (Census, error) {
 	a := &armed{Aim: aim, node: nodeOf(s), fired: map[string]bool{}, caught: make(chan catch, 1)}
 	t.armed.Store(a)
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	if aim.Migration {
-		go func() { // raise may block, because the state machine can stop before it answers
-			if err := aim.raise(ctx, s); err != nil {
-				fail(err)
-			}
-		}()
-	}
 	context.AfterFunc(ctx, func() {
 		if t.armed.CompareAndSwap(a, nil) {
 			a.caught <- catch{err: context.Cause(ctx)}
@@ -113,17 +90,6 @@ func (t *Trap) Spring(ctx context.Context, s *chronos.Scheduler, aim Aim) (Censu
 	})
 	found := <-a.caught
 	return found.census, found.err
-}
-
-// raise makes calls that need feature level 6.
-func (aim Aim) raise(ctx context.Context, s *chronos.Scheduler) error {
-	if aim.Retry != "" {
-		if _, err := s.RetryNow(ctx, chronos.Query{Job: aim.Retry}); err != nil {
-			return err
-		}
-	}
-	_, err := s.Put(ctx, chronos.Job{ID: "level-6", Handler: "quiet", Parallel: 1})
-	return err
 }
 
 // nodeOf returns the node of a scheduler. The public API does not tell in which form a record is.
@@ -137,9 +103,6 @@ func (a *armed) look(e *raftfsm.Effects) (found catch, ends bool) {
 	if !a.node.IsLeader() {
 		return catch{err: errors.New("the node does not lead")}, true
 	}
-	if a.node.Level() < raftfsm.Level6 {
-		return catch{}, false
-	}
 	firesCrowd := false
 	for _, d := range e.DueEntries {
 		if d.Entry.Kind == store.DueTick && strings.HasPrefix(d.Entry.Job, Prefix) {
@@ -151,14 +114,7 @@ func (a *armed) look(e *raftfsm.Effects) (found catch, ends bool) {
 	}
 	c := &found.census
 	found.err = a.node.Store().View(func(r *store.Reader) error { return a.count(r, c) })
-	switch {
-	case found.err != nil:
-		return found, true
-	case a.Migration:
-		return found, c.Packed > 0
-	default:
-		return found, c.Passed >= a.Jobs && c.Witness != ""
-	}
+	return found, found.err != nil || (c.Passed >= a.Jobs && c.Witness != "")
 }
 
 // count fills in a census.
@@ -179,29 +135,14 @@ func (a *armed) count(r *store.Reader, c *Census) error {
 		if s.NextDue == earliest {
 			c.Waiting++
 		}
-		isWitness := s.NextDueIsPacked && s.NextDue == earliest
-		if a.Migration {
-			isWitness = !a.fired[id] && s.NextDue >= c.Due
-		}
-		if isWitness {
+		if s.NextDueIsPacked && s.NextDue == earliest {
 			c.Witness, c.Due = id, s.NextDue
-		}
-		if s.NextDueIsPacked {
-			c.Packed++
 		}
 		return true, nil
 	})
 	c.Passed = jobs - c.Waiting
-	if !a.Migration && c.Due != earliest {
+	if c.Due != earliest {
 		c.Witness = ""
 	}
-	return errors.Join(err, r.Active("", "", "", func(_, _ string, x *store.Active) (bool, error) {
-		switch {
-		case x.LockMode != store.LockMode_LOCK_MODE_NONE:
-			c.NewAttempts++
-		case x.Node != "":
-			c.OldAttempts++
-		}
-		return true, nil
-	}))
+	return err
 }

@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// levelRules returns the rules that levels.go declares, by name. So a new one cannot be forgotten here.
+// levelRules returns the rules that replay_rules.go declares, by name. So a new one cannot be forgotten here.
 func levelRules(t *testing.T) map[string]levelRule {
-	file, err := parser.ParseFile(token.NewFileSet(), "levels.go", nil, parser.ParseComments)
+	file, err := parser.ParseFile(token.NewFileSet(), "replay_rules.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}

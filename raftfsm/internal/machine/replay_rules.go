@@ -2,8 +2,24 @@ package machine
 
 import "github.com/chronos-go/chronos/raftfsm/internal/command"
 
-// A levelRule is one difference between two feature levels. Below its level, nodes of an older release may apply
-// the same log, so this one has to write exactly what they write.
+// A log entry keeps the meaning that it had when it was written. An old directory can hold entries that its state
+// lacks, and a lost state is rebuilt from the log. Replayed by newer rules, such entries run work again that has
+// succeeded. So the rules of all feature levels stay here, although a node runs only at the newest ones.
+
+// The feature levels that occur only in stored data. Package command has a table of all levels.
+const (
+	level1 uint32 = 1 + iota
+	level2
+	level3
+	level4
+	level5
+	level6
+	level7
+	level8
+)
+
+// A levelRule is one difference between two feature levels. Below its level, an entry writes exactly what it wrote
+// in the releases of that time.
 //
 // A change of what an existing command writes needs a rule at a level that no release has yet. A new command, or a
 // new field of one, needs none, because its proposer raises the level first. TestLevelRules demands that a recorded
@@ -16,13 +32,13 @@ const rulesPerLevel = 256
 // The rules of feature level 2.
 const (
 	// The history of an execution has an attempt whose token was revoked.
-	terminatedAttemptIsRecorded = levelRule(command.Level2*rulesPerLevel + iota)
+	terminatedAttemptIsRecorded = levelRule(level2*rulesPerLevel + iota)
 )
 
 // The rules of feature level 3.
 const (
 	// The planner may end an execution before its start deadline, if a wrong clock has set that.
-	deadlineMayEndEarly = levelRule(command.Level3*rulesPerLevel + iota)
+	deadlineMayEndEarly = levelRule(level3*rulesPerLevel + iota)
 	// A span without a status shortens a record of missed due times, after the clock was set back.
 	spanCorrectsMissed
 	// An edit ends a catch-up only if the next due time is in the future.
@@ -36,7 +52,7 @@ const (
 // The rules of feature level 4.
 const (
 	// An execution that can be redriven keeps its own payload. Before, the payload went, and HasPayload stayed.
-	failureKeepsPayload = levelRule(command.Level4*rulesPerLevel + iota)
+	failureKeepsPayload = levelRule(level4*rulesPerLevel + iota)
 	// A redrive is refused for a payload only if that is really gone.
 	redriveLooksForPayload
 	// A redrive notes the attempts so far, so that followers run again only after a further one.
@@ -80,7 +96,7 @@ const (
 // The rules of feature level 5.
 const (
 	// A pause holds executions when their turn comes.
-	pauseHoldsWork = levelRule(command.Level5*rulesPerLevel + iota)
+	pauseHoldsWork = levelRule(level5*rulesPerLevel + iota)
 	// A job that pauses itself holds all executions that it has then.
 	selfPauseHoldsEarlierWork
 	// A pause asks nodes for the attempts that it holds.
@@ -150,8 +166,7 @@ const (
 	removedSuccessIsNoted
 	// An unsuccessful trigger with a payload or a group stays until the age limit.
 	failedTriggersStayUntilAge
-	// Triggers with an idempotency key also outlast Retention.Count if the age has no limit. The planner asks
-	// command.KeysOutlastCount.
+	// Triggers with an idempotency key also outlast Retention.Count if the age has no limit.
 	keysAlwaysOutlastCount
 	// The records that a Prune removes count as skipped, because searches pass them until a compaction.
 	pruneResumesAfterRemoved
@@ -170,7 +185,7 @@ const (
 // The rules of feature level 6.
 const (
 	// Replace also applies to the members of a group that have started.
-	replaceReachesStarted = levelRule(command.Level6*rulesPerLevel + iota)
+	replaceReachesStarted = levelRule(level6*rulesPerLevel + iota)
 	// A group lists its unsuccessful executions, so that Replace can supersede them.
 	unsuccessfulAreListed
 	// A new trigger waits behind earlier triggers whose time has passed, and that the planner has yet to start.
@@ -209,7 +224,7 @@ const (
 // The rules of feature level 7.
 const (
 	// A job that a redrive brings back no longer lists the newest successes that retention has removed meanwhile.
-	comebackUnlistsRemovedSuccesses = levelRule(command.Level7*rulesPerLevel + iota)
+	comebackUnlistsRemovedSuccesses = levelRule(level7*rulesPerLevel + iota)
 	// An entry starts or recovers fewer executions if their jobs have large payloads.
 	largeJobsCountAsWork
 	// Above 1, PerGroup counts only the members that a node has.
@@ -239,7 +254,7 @@ const (
 // The rules of feature level 8.
 const (
 	// Only losses in a row make a suspect, and their number decides how long it waits for the trials of others.
-	suspicionGrowsWithLosses = levelRule(command.Level8*rulesPerLevel + iota)
+	suspicionGrowsWithLosses = levelRule(level8*rulesPerLevel + iota)
 	// Retry.MaxElapsed counts from the first attempt that fails or postpones, and not from a lost or interrupted one.
 	deadlineNeedsResult
 	// An attempt that was on standby on a node that has ended is in the history, and uses up its number.
@@ -290,5 +305,8 @@ func (e *entry) follows(rule levelRule) bool {
 	if rule == e.m.earlyRule {
 		since--
 	}
-	return command.LevelOf(e.applied) >= since
+	return e.level() >= since
 }
+
+// level returns the feature level at which the entry is applied.
+func (e *entry) level() uint32 { return max(e.applied.GetLevel(), level1) }
