@@ -332,7 +332,6 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 			parts = append(parts, words)
 		}
 	}
-	narrowing := c.Scope.Narrowing
 	add(q.ID != "", "one execution")
 	add(q.Job != "", "job "+q.Job)
 	add(q.Kind != "", "kind "+q.Kind)
@@ -340,17 +339,18 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	add(q.Key != "", "one key")
 	add(q.Payload != "", "a text in the payload") // it may be personal data
 	add(q.NeverRan, "never ran")
-	add(narrowing.Owed, "owed")
-	add(narrowing.Expired != nil && *narrowing.Expired, "expired")
-	add(narrowing.Expired != nil && !*narrowing.Expired, "not expired")
-	add(narrowing.KeptSteps, "with kept steps")
-	add(c.Scope.FailedSteps, "repeating failed steps")
+	add(q.Owed, "owed")
+	add(q.Expired != nil && *q.Expired, "expired")
+	add(q.Expired != nil && !*q.Expired, "not expired")
+	add(q.Wanted && kind != store.NotableKind_NOTABLE_REDRIVEN, "wanted") // each redrive adds it
+	add(q.AwaitsRetry && kind != store.NotableKind_NOTABLE_RETRIED, "awaiting a retry")
+	add(q.KeptSteps, "with kept steps")
 	add(q.Stage != "", "stage "+string(q.Stage))
-	add(narrowing.Phase != "", "phase "+string(narrowing.Phase))
+	add(q.Phase != "", "phase "+string(q.Phase))
 	add(len(statuses) > 0, "status "+strings.Join(statuses, " or "))
 	add(q.Origin != "", "origin "+string(q.Origin))
-	add(narrowing.Replaced != nil && *narrowing.Replaced, "replaced")
-	add(narrowing.Dismissed != nil && *narrowing.Dismissed, "dismissed")
+	add(q.Replaced != nil && *q.Replaced, "replaced")
+	add(q.Dismissed != nil && *q.Dismissed, "dismissed")
 	add(!q.From.IsZero() || !q.To.IsZero(), periodInWords("due", q.From, q.To))
 	add(!q.EndedFrom.IsZero() || !q.EndedTo.IsZero(), periodInWords("ended", q.EndedFrom, q.EndedTo))
 	add(q.After != "", "the rest of a list")

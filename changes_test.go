@@ -29,6 +29,8 @@ func TestEachFieldOfAQueryIsInItsDescription(t *testing.T) {
 			*value = []Status{StatusFailed}
 		case *bool:
 			*value = true
+		case **bool:
+			*value = new(true)
 		case *int:
 			*value = 1
 		default:

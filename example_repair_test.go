@@ -487,3 +487,23 @@ func closeAccount(ctx context.Context, s *chronos.Scheduler) error {
 	}
 	return nil
 }
+
+// The backlog is canceled, and the reminder for tomorrow stays.
+func ExamplePhase() {
+	s, ctx := withJobs(), context.Background()
+	defer s.Close()
+	if _, err := s.Put(ctx, chronos.Job{ID: "mail", Handler: "mail", Parallel: 2}); err != nil {
+		panic(err)
+	}
+	if _, err := s.TriggerAll(ctx, "mail", []chronos.TriggerRequest{{}, {}, {At: time.Now().Add(24 * time.Hour)}}); err != nil {
+		panic(err)
+	}
+
+	canceled, err := s.CancelAll(ctx, chronos.Query{Job: "mail", Phase: chronos.PhaseDue})
+	if err != nil {
+		panic(err)
+	}
+	booked, _ := s.CountExecutions(ctx, chronos.Query{Job: "mail", Phase: chronos.PhaseBooked})
+	fmt.Println(canceled, booked)
+	// Output: 2 1
+}

@@ -667,9 +667,9 @@ func stageAt(x *store.Execution, now time.Time) Stage {
 	return StageOther
 }
 
-// statuses returns the statuses that the query asks for by Status and Stage, nil if it asks for any.
+// statuses returns the statuses that the query asks for by Status, Stage and Phase, nil if it asks for any.
 func (q Query) statuses() *ledger.Statuses {
-	if len(q.Status) == 0 && q.Stage == "" && !q.NeverRan {
+	if len(q.Status) == 0 && q.Stage == "" && q.Phase == "" && !q.NeverRan {
 		return nil
 	}
 	out := ledger.AnyStatus()
@@ -678,7 +678,7 @@ func (q Query) statuses() *ledger.Statuses {
 	}
 	lacks := func(s Status) bool {
 		isLeftOut := s == StatusSkipped || s == StatusMissed || s == StatusDropped
-		return (len(q.Status) > 0 && !slices.Contains(q.Status, s)) || (q.NeverRan && !isLeftOut)
+		return (len(q.Status) > 0 && !slices.Contains(q.Status, s)) || (q.NeverRan && !isLeftOut) || (q.Phase != "" && s != q.Phase.status())
 	}
 	if lacks(StatusPending) {
 		out.Waiting = false

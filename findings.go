@@ -15,13 +15,18 @@ import (
 type Finding struct {
 	Code     FindingCode
 	Severity Severity
-	Subject  Subject
+	// OnList reports whether the finding is a warning that can wait until somebody looks, such as a few failed items.
+	OnList  bool
+	Subject Subject
 	// Since is when the trouble began. Where Chronos does not record that, it is when this node first noticed it.
 	Since time.Time
 	// Text says in one sentence what is wrong, and Repair what to do. Both are for people, and their wording may change.
 	Text, Repair string
 	// Error is the first KiB of the handler's error, if there is one.
 	Error string
+	// Selection selects the executions that Repair redrives or dismisses in bulk, so that you can list them or pass it to
+	// RedriveAll or DismissAll. It is nil if Repair does neither, or names a single execution.
+	Selection *Query
 }
 
 // FindingCode says what a Finding is about, such as "hung" or "failing". The codes are stable, and later releases may add
@@ -73,8 +78,8 @@ func (s *Scheduler) warnOfAlarmLabel(j *Job) {
 // command and the metrics show the same findings. The log reports the beginning and end of each within a few minutes.
 // If a finding returns within 30 minutes, its next end is logged only after 30 minutes without it.
 //
-// A healthy service has findings too, such as a few failed items. Those warnings are [on the list], and come last. To
-// wake somebody, look for [SeverityCritical].
+// A healthy service has findings too, such as a few failed items. Those warnings are [on the list] (Finding.OnList),
+// and come last. To wake somebody, look for [SeverityCritical].
 //
 // One cause gives one finding, so a job that hangs is not also overdue. More than five jobs or groups of one kind with
 // the same code and error share one. For each code, the result has ten alarms, ten entries of the list and ten other
@@ -89,22 +94,35 @@ func (s *Scheduler) warnOfAlarmLabel(j *Job) {
 //
 // [on the list]: https://github.com/chronos-go/chronos/blob/main/docs/findings.md#the-list
 func (s *Scheduler) Findings(ctx context.Context) ([]Finding, error) {
-	found, err := s.findings(ctx)
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	found, err := s.finder.Find(bridge.ScopeOf(ctx).Jobs)
 	var out []Finding
 	for _, f := range found {
 		out = append(out, Finding{
-			Code: FindingCode(f.Code), Severity: Severity(f.Severity), Subject: Subject(f.Subject), Since: f.Since,
-			Text: f.Text, Repair: f.Repair, Error: f.Error,
+			Code: FindingCode(f.Code), Severity: Severity(f.Severity()), OnList: f.OnList(), Subject: Subject(f.Subject), Since: f.Since,
+			Text: f.Text, Repair: f.Repair, Error: f.Error, Selection: queryOfSelection(f.Selection),
 		})
 	}
 	return out, err
 }
 
-func (s *Scheduler) findings(ctx context.Context) ([]bridge.Finding, error) {
-	if err := s.begin(ctx); err != nil {
-		return nil, err
+func queryOfSelection(s *findings.Selection) *Query {
+	if s == nil {
+		return nil
 	}
-	return s.finder.Find(bridge.ScopeOf(ctx).Jobs)
+	q := &Query{
+		Job: s.Job, Kind: s.Kind, NeverRan: s.NeverRan, Owed: s.Owed, Origin: Origin(s.Origin), EndedFrom: s.EndedFrom,
+		ErrorGroup: s.ErrorGroup, Expired: s.Expired, KeptSteps: s.KeptSteps,
+	}
+	for _, status := range s.Status {
+		q.Status = append(q.Status, Status(status))
+	}
+	if len(s.Status) == 0 && !s.NeverRan { // otherwise it would also select successes and cancellations
+		q.Stage = StageFailed
+	}
+	return q
 }
 
 // nodeFacts returns the parts of Status that the findings need. Status itself reads each queue.

@@ -111,13 +111,18 @@ type PausedGroup struct {
 
 // PausedGroups lists the paused groups of a job, sorted by name.
 func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[PausedGroup, error] {
+	return moduleCalls{s}.PausedGroups(ctx, job, "")
+}
+
+// PausedGroups is Scheduler.PausedGroups from a name on, so that a page does not read the groups before it.
+func (m moduleCalls) PausedGroups(ctx context.Context, job, first string) iter.Seq2[PausedGroup, error] {
 	return func(yield func(PausedGroup, error) bool) {
 		if err := checkID("job", job); err != nil {
 			yield(PausedGroup{}, err)
 			return
 		}
-		from := bridge.ScopeOf(ctx).FirstGroup
-		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
+		from := first
+		ledger.Pages(ctx, m.s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
 			if st, err := r.Schedule(job); err != nil || st.GetKeepsPauses() { // the job is removed
 				return nil, false, err
 			}

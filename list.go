@@ -246,10 +246,56 @@ type Query struct {
 	// Group and Key select the items with this TriggerRequest.Group or TriggerRequest.Key. Key also finds an item
 	// whose key TriggerRequest.Replace has changed.
 	Group, Key string
+	// Phase selects the unfinished executions in this phase. With PhaseDue, To also leaves out those whose time has come
+	// later, so that a reminder does not join a backlog between a count and a CancelAll. Default: all records.
+	Phase Phase
+
+	// The conditions from here to KeptSteps refine the others, and only Dismissed has an index. A call that changes
+	// executions refuses a query that has nothing else. For a *bool, new(true) selects the records that meet the
+	// condition, new(false) the others, and nil both.
+
+	// Dismissed selects by whether somebody has dismissed an execution (DismissAll). RedriveAll and DismissAll take nil as
+	// false.
+	Dismissed *bool
+	// Replaced selects by whether a later item with TriggerRequest.Replace has taken an execution's place.
+	Replaced *bool
+	// Expired selects by whether a redrive would run an execution too late: it has ended without success, and is past its
+	// job's Expires. A backfill, and a due time of a job that must run each one, never count as expired.
+	Expired *bool
+	// AwaitsRetry selects the executions that wait for the time of a further attempt, which are those that RetryNow changes.
+	AwaitsRetry bool
+	// Owed selects what the findings count: work that has failed or never ran, and that no later run has made up for.
+	Owed bool
+	// Wanted leaves out what RedriveAll does not run: due times that were left out on purpose or that a backfill has
+	// covered, and the runs of a schedule that was removed or has ended before them. RedriveAll always adds it.
+	Wanted bool
+	// KeptSteps selects the executions that have failed again after a redrive that has kept the errors of their failed
+	// steps. Only a redrive with RedriveOptions.FailedSteps repeats those steps.
+	KeptSteps bool
+
 	// After is the ID of the last record that the caller has seen, for paging.
 	After string
 	// Limit is how many records the list has at most. Default: no limit.
 	Limit int
+}
+
+// Phase says what an unfinished execution is doing. Each is in exactly one phase.
+type Phase string
+
+// The phases.
+const (
+	PhaseDue      Phase = "due"      // its time has come, and it waits for something else: Kind.Backlog counts it
+	PhaseBooked   Phase = "booked"   // it waits for the time of its first attempt
+	PhaseSleeping Phase = "sleeping" // it waits for the end of a Sleep
+	PhaseRetrying Phase = "retrying" // it waits for the time of a further attempt
+	PhaseRunning  Phase = "running"  // a node runs it
+)
+
+func (p Phase) status() Status {
+	if p == PhaseRunning {
+		return StatusRunning
+	}
+	return StatusPending
 }
 
 // Executions lists the executions that a query selects, newest due time first.
@@ -260,9 +306,7 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			yield(Execution{}, err)
 			return
 		}
-		scope := bridge.ScopeOf(ctx)
-		selected.Narrowing = scope.Narrowing
-		selected.MayRead = scope.Payloads
+		selected.MayRead = bridge.ScopeOf(ctx).Payloads
 		selected.Caller = s.callingToken(ctx)
 		n := 0
 		for row, err := range ledger.Executions(ctx, s.source(), selected) {
@@ -312,6 +356,13 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	}
 	if _, known := stageStatuses[q.Stage]; !known && q.Stage != "" {
 		return out, invalid("Query.Stage", "%q is not a stage", q.Stage)
+	}
+	if !slices.Contains([]Phase{"", PhaseDue, PhaseBooked, PhaseSleeping, PhaseRetrying, PhaseRunning}, q.Phase) {
+		return out, invalid("Query.Phase", "is %q; use due, booked, sleeping, retrying or running", q.Phase)
+	}
+	out.Narrowing = ledger.Narrowing{
+		Phase: ledger.Phase(q.Phase), Dismissed: q.Dismissed, Replaced: q.Replaced, Expired: q.Expired,
+		AwaitsRetry: q.AwaitsRetry, Owed: q.Owed, Wanted: q.Wanted, KeptSteps: q.KeptSteps,
 	}
 	out.ErrorGroup = ledger.PatternToSelect(q.ErrorGroup)
 	if out.ErrorGroup == "" && q.ErrorGroup != "" {
@@ -402,28 +453,52 @@ func (s *Scheduler) viewStore(fn func(*store.Reader) error) error { return s.nod
 // equals the limit means "at least so many". It counts entries of an index, which costs
 // far less than the list.
 func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
+	n, _, err := moduleCalls{s}.CountExecutions(ctx, q, 0)
+	return n, err
+}
+
+// CountExecutions is Scheduler.CountExecutions with a bound on its time. Unless mayPass is 0, the count for one job is
+// cut once it has passed more index entries of other jobs.
+func (m moduleCalls) CountExecutions(ctx context.Context, q Query, mayPass int) (n int, isCut bool, err error) {
 	selected, err := q.ledger()
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
-	scope := bridge.ScopeOf(ctx)
-	selected.Passed = scope.Passed
-	selected.WithoutRecords = scope.Phases == nil
-	selected.WithoutReasons = true
+	selected.Passed = &ledger.PassedEntries{Max: mayPass}
+	selected.WithoutRecords = true
+	if err := m.s.countRows(ctx, selected, func(ledger.Row) { n++ }); err != nil {
+		return 0, false, err
+	}
+	return n, selected.Passed.TooLong(), nil
+}
+
+// CountPhases counts the unfinished executions of a query by their phases. It reads the record of each.
+func (m moduleCalls) CountPhases(ctx context.Context, q Query) (ledger.PhaseCounts, error) {
+	selected, err := q.ledger()
+	if err != nil {
+		return nil, err
+	}
+	selected.Statuses = cmp.Or(selected.Statuses, ledger.AnyStatus())
+	selected.Statuses.Final = nil
+	phases := ledger.PhaseCounts{}
+	err = m.s.countRows(ctx, selected, func(row ledger.Row) { phases[ledger.PhaseOf(row.Record, row.ReadAt)]++ })
+	return phases, err
+}
+
+// countRows calls count for each execution of a query, up to its limit.
+func (s *Scheduler) countRows(ctx context.Context, q ledger.Query, count func(ledger.Row)) error {
+	q.WithoutReasons = true
 	n := 0
-	for row, err := range s.rowsInScope(ctx, scope, selected) {
+	for row, err := range s.rowsInScope(ctx, bridge.ScopeOf(ctx), q) {
 		if err != nil {
-			return 0, err
+			return err
 		}
-		if scope.Phases != nil {
-			(*scope.Phases)[ledger.PhaseOf(row.Record, row.ReadAt)]++
-		}
-		n++
-		if n == q.Limit {
+		count(row)
+		if n++; n == q.Limit {
 			break
 		}
 	}
-	return n, nil
+	return nil
 }
 
 // PrunedUpTo returns the time after which the list of a query is complete. Retention may have removed

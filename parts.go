@@ -54,10 +54,14 @@ func (s *Scheduler) makeParts() {
 }
 
 // bridgeHolder lets Scheduler embed bridge.Holder without an exported field.
-type bridgeHolder = bridge.Holder //nolint:unused // see Scheduler
+type bridgeHolder = bridge.Holder[moduleCalls] //nolint:unused // see Scheduler
+
+// moduleCalls has the calls that only the project's other modules need. They get it from bridge.CallsOf.
+type moduleCalls struct{ s *Scheduler }
 
 // fillBridge gives the project's other modules what they need beyond the public API.
 func (s *Scheduler) fillBridge() {
+	bridge.CallsOf(s).s = s
 	b := bridge.Of(s)
 	b.Source = s.source()
 	b.Requests = s.commits.Requests()
@@ -67,8 +71,6 @@ func (s *Scheduler) fillBridge() {
 	b.Reschedule = s.reschedule
 	b.CountLateRuns = s.countLateRuns
 	b.RedriveRisks = s.redriveRisks
-	b.Steps = s.stepsWithErrors
-	b.Findings = s.findings
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store
 	}

@@ -74,7 +74,7 @@ func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invali
 }
 
 func pauserOf(ctx context.Context, c *commit.Call) logging.Pauser {
-	return logging.Pauser{Actor: c.Actor, InHandler: ctx.Value(handlerCallKey{}) != nil, ByRequest: c.Scope.IsHTTPRequest()}
+	return logging.Pauser{Actor: c.Actor, InHandler: ctx.Value(handlerCallKey{}) != nil, ByRequest: c.Scope.ByHTTP}
 }
 
 // notePause tells the log of a pause that has been committed, and ignores other outcomes. Only a pause with an end needs

@@ -67,8 +67,8 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 //
 // It takes what the query selects when the call begins, so an execution that fails again meanwhile is not repeated. If a
 // job is busy, its executions wait for their turn, oldest first. RedriveAll skips replaced items
-// (TriggerRequest.Replace), dismissed executions, and those that Redrive refuses, for example because their job is
-// deleted. It runs no due time that lies beyond [Schedule.Until].
+// (TriggerRequest.Replace), dismissed executions unless Query.Dismissed is true, and those that Redrive refuses,
+// for example because their job is deleted. It runs no due time that lies beyond [Schedule.Until].
 //
 // With Query.NeverRan, it runs due times that were skipped, missed or dropped, and counts each, also toward Query.Limit. It
 // leaves those that a backfill has covered, and those that were left out on purpose: by SkipRun or PauseGroup.
@@ -78,12 +78,18 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 // For failures, set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll
 // works in batches, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
+	return moduleCalls{s}.RedriveAll(ctx, q, false)
+}
+
+// RedriveAll is Scheduler.RedriveAll with RedriveOptions.FailedSteps for each redrive.
+func (m moduleCalls) RedriveAll(ctx context.Context, q Query, failedSteps bool) (int, error) {
+	s := m.s
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
 		return 0, err
 	}
-	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool)) // somebody may have done their work by hand
-	c.Scope.Narrowing.Wanted = true
+	q.Dismissed = cmp.Or(q.Dismissed, new(bool)) // somebody may have done their work by hand
+	q.Wanted = true
 	unsuccessful := func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
@@ -95,12 +101,15 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	}
 	slices.Reverse(found)
 	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_REDRIVEN)
+	if failedSteps {
+		c.PartOf.Selection = shortSelection(c.PartOf.Selection + ", repeating failed steps")
+	}
 	if q.NeverRan {
 		return s.makeUpAll(ctx, c, q, found)
 	}
-	unlessDismissed := !*c.Scope.Narrowing.Dismissed // EndGroup may overtake this call
+	unlessDismissed := !*q.Dismissed // EndGroup may overtake this call
 	n, err := s.changeExecutions(ctx, c, found, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed, FailedSteps: c.Scope.FailedSteps}
+		body := &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true, UnlessDismissed: unlessDismissed, FailedSteps: failedSteps}
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}
 	})
 	var watched ledger.Memo // saves reading a job again for each of its executions
@@ -196,7 +205,7 @@ func (s *Scheduler) DismissAll(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool))
+	q.Dismissed = cmp.Or(q.Dismissed, new(bool))
 	due := period(q.From, q.To)
 	found, err := s.selectExecutions(ctx, c, q, keepDismissible, func(x *store.Execution) bool {
 		return !q.NeverRan || (due.Has(x.Due) && due.Has(max(x.Due, x.RangeTo)))
@@ -225,11 +234,8 @@ func (s *Scheduler) dismissFound(ctx context.Context, c *commit.Call, found []se
 // JobState.Failures. That count outlasts the records of the failures.
 func (s *Scheduler) selectFailuresInRow(ctx context.Context, scope bridge.Scope, q Query) ([]selectedExecution, error) {
 	selected, err := q.ledger()
-	if err != nil || !selected.SelectsWholeJob() || !selected.Statuses.HasAll(failedStatuses) {
+	if err != nil || !selected.SelectsWholeJob() || !selected.Statuses.HasAll(failedStatuses) || !selected.Narrowing.KeepsUnrepaired() {
 		return nil, err
-	}
-	if !scope.Narrowing.KeepsUnrepaired() {
-		return nil, nil
 	}
 	if err := s.commits.CatchUp(ctx); err != nil {
 		return nil, err
@@ -251,7 +257,7 @@ func (s *Scheduler) selectFailuresInRow(ctx context.Context, scope bridge.Scope,
 func (q Query) checkSelective() error {
 	selected, err := q.ledger()
 	if err == nil && selected.SelectsAll() {
-		return invalid("Query", "selects all executions; name a job, ID, kind, group, key, labels, status, stage, error, payload, origin or time")
+		return invalid("Query", "selects all executions; name a job, ID, kind, group, key, labels, status, stage, phase, error, payload, origin or time")
 	}
 	return err
 }
@@ -309,10 +315,8 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	return found, nil
 }
 
-// rowsInScope lists the executions of a query that Scope.Jobs and Scope.Narrowing select. The caller stops at
-// the limit, and at an error.
+// rowsInScope lists the executions of a query that a scope allows. The caller stops at the limit, and at an error.
 func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledger.Query) iter.Seq2[ledger.Row, error] {
-	q.Narrowing = scope.Narrowing
 	q.MayRead = scope.Payloads
 	q.Caller = s.callingToken(ctx)
 	if scope.Jobs == nil {
@@ -374,11 +378,11 @@ type ErrorGroup struct {
 	Example           Execution // the one with the newest due time
 }
 
-// ErrorGroups groups the executions that a query selects by their errors, largest group first. Without Query.Status
-// and Query.Stage, it takes StageFailed. It reads each of these executions, or the newest Query.Limit of them. Its
+// ErrorGroups groups the executions that a query selects by their errors, largest group first. Without Query.Status,
+// Stage and Phase, it takes StageFailed. It reads each of these executions, or the newest Query.Limit of them. Its
 // memory grows with their jobs and patterns, so set that limit if you have very many jobs.
 func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, error) {
-	if len(q.Status) == 0 && q.Stage == "" {
+	if len(q.Status) == 0 && q.Stage == "" && q.Phase == "" {
 		q.Stage = StageFailed
 	}
 	selected, err := q.ledger()
@@ -573,7 +577,7 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string, bounds *br
 		bounds.FailuresCut = true
 		return byJob, nil
 	}
-	var ofOthers bridge.PassedEntries
+	var ofOthers ledger.PassedEntries
 	byJob, read, err := s.readUnrepaired(ctx, job, bounds.Failures, &ofOthers)
 	if bounds.Failures > 0 && read > bounds.Failures {
 		job = newestOnly
@@ -593,7 +597,7 @@ type failureEnd struct {
 
 // readUnrepaired reads the unrepaired failures of a job, or of all jobs. If most is not 0, it takes only that
 // many of the newest. read is how many failures it has seen, and exceeds most if it has left some out.
-func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, passed *bridge.PassedEntries) (byJob map[string]JobFailures, read int, err error) {
+func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, passed *ledger.PassedEntries) (byJob map[string]JobFailures, read int, err error) {
 	selected, err := Query{Job: job, Stage: StageFailed, EndedFrom: s.now().Add(-unrepairedFor)}.ledger()
 	if err != nil {
 		return nil, 0, err

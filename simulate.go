@@ -151,10 +151,16 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 // Of more than 5,000 schedules, it simulates a sample, and Cut says so. The counts and Load are then estimates.
 // Fires, Clock and the jobs that follow have only the sample.
 func (s *Scheduler) Simulate(ctx context.Context, jobs []Job, from, to time.Time, past ...Execution) (Simulation, error) {
+	return moduleCalls{s}.Simulate(ctx, jobs, from, to, past, nil)
+}
+
+// Simulate is Scheduler.Simulate without the schedules of groups that skips selects. skips may be nil.
+func (m moduleCalls) Simulate(ctx context.Context, jobs []Job, from, to time.Time, past []Execution, skips groupschedules.Filter) (Simulation, error) {
+	s := m.s
 	if err := s.begin(ctx); err != nil {
 		return Simulation{}, err
 	}
-	sampler := groupschedules.Sampler{Source: s.source(), Scope: bridge.ScopeOf(ctx), Schedules: &s.schedules}
+	sampler := groupschedules.Sampler{Source: s.source(), Jobs: bridge.ScopeOf(ctx).Jobs, Skips: skips, Schedules: &s.schedules}
 	return simulateWith(jobs, from, to, past, func(valid []simulate.Job) error { return sampler.AddTo(ctx, valid) })
 }
 

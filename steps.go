@@ -7,7 +7,6 @@ import (
 
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/agent/steps"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
@@ -101,28 +100,26 @@ type SavedStep struct {
 	Until time.Time // the end of a sleep; zero for a step
 	// Failed reports whether the step has returned a Permanent error, after which the handler has gone on.
 	Failed bool
+	// Error is the text of the error that Step has returned then: at most 4 KiB, or 200 bytes if the steps need the room.
+	Error string
 }
 
 // Steps lists what an execution has saved with Step and Sleep, oldest first, without the results. The list is
 // removed when the execution has succeeded.
-func (s *Scheduler) Steps(ctx context.Context, executionID string) (out []SavedStep, err error) {
-	saved, err := s.stepsWithErrors(ctx, executionID)
-	for _, step := range saved {
-		if !step.Unhandled {
-			out = append(out, SavedStep{Name: step.Name, At: step.At, Until: step.Until, Failed: step.Failed})
-		}
-	}
-	return out, err
+func (s *Scheduler) Steps(ctx context.Context, executionID string) ([]SavedStep, error) {
+	finished, _, err := moduleCalls{s}.Steps(ctx, executionID)
+	return finished, err
 }
 
-// stepsWithErrors is bridge.Bridge.Steps.
-func (s *Scheduler) stepsWithErrors(ctx context.Context, executionID string) (out []bridge.Step, err error) {
+// Steps is Scheduler.Steps, and also returns the steps whose errors have ended an attempt. A plain redrive repeats those.
+func (m moduleCalls) Steps(ctx context.Context, executionID string) (finished, unhandled []SavedStep, err error) {
+	s := m.s
 	if err := s.begin(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	job, exec, err := splitExecution(executionID)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var saved *store.Steps
 	err = s.view(func(r *store.Reader) error {
@@ -140,24 +137,20 @@ func (s *Scheduler) stepsWithErrors(ctx context.Context, executionID string) (ou
 		return err
 	})
 	for _, step := range saved.GetList() {
-		out = append(out, shownStep(step, false))
+		finished = append(finished, savedStepFrom(step))
 	}
 	for _, step := range saved.GetUnhandled() {
-		if slices.ContainsFunc(saved.List, func(s *store.Step) bool { return s.Name == step.Name }) {
-			continue // an older release has finished it since
+		// A writer of format 9 that ignores Unhandled may have finished the step since.
+		if !slices.ContainsFunc(finished, func(s SavedStep) bool { return s.Name == step.Name }) {
+			unhandled = append(unhandled, savedStepFrom(step))
 		}
-		shown := shownStep(step, true)
-		place := len(out)
-		for place > 0 && out[place-1].At.After(shown.At) {
-			place--
-		}
-		out = slices.Insert(out, place, shown)
 	}
-	return out, err
+	return finished, unhandled, err
 }
 
-func shownStep(step *store.Step, unhandled bool) bridge.Step {
-	return bridge.Step{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until), Failed: step.Error != nil, Error: step.Error.GetText(), Unhandled: unhandled}
+// savedStepFrom takes only the text of an error, because its stored fields may have secrets.
+func savedStepFrom(step *store.Step) SavedStep {
+	return SavedStep{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until), Failed: step.Error != nil, Error: step.Error.GetText()}
 }
 
 // stepsNode connects the steps of all attempts with the scheduler.

@@ -34,8 +34,9 @@ func redriveExecutions(c *call) error {
 	if failedSteps && neverRan {
 		return invalid(paramFailedSteps.name, "has no meaning with never_ran, because what never ran has no steps")
 	}
-	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FailedSteps = failedSteps })
-	return c.changeExecutions(c.sched().RedriveAll)
+	return c.changeExecutions(func(ctx context.Context, q chronos.Query) (int, error) {
+		return bridge.CallsOf(c.sched()).RedriveAll(ctx, q, failedSteps)
+	})
 }
 
 func retryExecutions(c *call) error { return c.changeExecutions(c.sched().RetryNow) }

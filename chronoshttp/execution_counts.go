@@ -46,12 +46,9 @@ func countExecutions(c *call) error {
 			one.EndedFrom = time.Time{}
 			one.EndedTo = time.Time{}
 		}
-		passed := bridge.PassedEntries{Max: mayPass}
-		bounded := bridge.WithScope(ctx, func(s *bridge.Scope) { s.Passed = &passed })
-		if *into, err = c.countUpTo(bounded, one, bound); err != nil {
+		if *into, err = c.countUpTo(ctx, one, bound, mayPass); err != nil {
 			return err
 		}
-		into.IsFloor = into.IsFloor || passed.TooLong()
 	}
 	out.PayloadsHidden = c.payloadsHidden
 	return c.send(out)
@@ -77,11 +74,12 @@ func (c *call) boundedQuery() (q chronos.Query, bound int, err error) {
 	return q, bound, err
 }
 
-// countUpTo counts the executions of a query, and finds out whether there are more than bound.
-func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound int) (apijson.Count, error) {
+// countUpTo counts the executions of a query, and finds out whether there are more than bound. Unless mayPass is
+// 0, it also stops after so many executions of other jobs.
+func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound, mayPass int) (apijson.Count, error) {
 	q.Limit = bound + 1
-	n, err := c.sched().CountExecutions(ctx, q)
-	return apijson.Count{Count: min(n, bound), IsFloor: n > bound}, err
+	n, isCut, err := bridge.CallsOf(c.sched()).CountExecutions(ctx, q, mayPass)
+	return apijson.Count{Count: min(n, bound), IsFloor: n > bound || isCut}, err
 }
 
 // listErrorGroups answers with executions grouped by their errors.
@@ -94,11 +92,11 @@ func listErrorGroups(c *call) error {
 	if err != nil {
 		return err
 	}
-	if len(q.Status) == 0 && q.Stage == "" && !q.NeverRan {
+	if len(q.Status) == 0 && q.Stage == "" && q.Phase == "" && !q.NeverRan {
 		q.Stage = chronos.StageFailed
 	}
 	bound = min(bound, c.h.limits.grouped)
-	all, err := c.countUpTo(c.onlyReadable(), q, bound)
+	all, err := c.countUpTo(c.onlyReadable(), q, bound, 0)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package chronoshttp
 
 import (
+	"slices"
+
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
 )
@@ -32,6 +34,24 @@ func showExecution(x chronos.Execution, whole bool) apijson.Execution {
 		if whole {
 			out.Attempts[i].Stack = a.Stack
 		}
+	}
+	return out
+}
+
+// showSteps lists the finished steps in their order, and puts each unhandled one among them by its time.
+func showSteps(finished, unhandled []chronos.SavedStep) (out []apijson.Step) {
+	show := func(s chronos.SavedStep, isUnhandled bool) apijson.Step {
+		return apijson.Step{Name: s.Name, At: s.At, Until: s.Until, Failed: s.Failed, Error: s.Error, Unhandled: isUnhandled}
+	}
+	for _, step := range finished {
+		out = append(out, show(step, false))
+	}
+	for _, step := range unhandled {
+		place := len(out)
+		for place > 0 && out[place-1].At.After(step.At) {
+			place--
+		}
+		out = slices.Insert(out, place, show(step, true))
 	}
 	return out
 }

@@ -13,36 +13,31 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
-// executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go
-// into the context of the call.
+// executionQuery reads from the parameters of a request which executions it asks for.
 func (c *call) executionQuery() (q chronos.Query, err error) {
-	var narrowing bridge.Narrowing
-	if narrowing.Replaced, err = c.flag("replaced"); err != nil {
-		return q, err
-	}
-	if narrowing.Dismissed, err = c.flag("dismissed"); err != nil {
-		return q, err
-	}
-	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
-		return q, err
-	}
-	if narrowing.Owed, err = c.isTrue(paramOwed.name); err != nil {
-		return q, err
-	}
-	if narrowing.Wanted, err = c.isTrue(paramWanted.name); err != nil {
-		return q, err
-	}
-	if narrowing.Expired, err = c.flag(paramExpired.name); err != nil {
-		return q, err
-	}
-	if narrowing.KeptSteps, err = c.isTrue(paramKeptSteps.name); err != nil {
-		return q, err
-	}
-	if narrowing.Phase, err = c.phase(); err != nil {
-		return q, err
-	}
-	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing = narrowing })
 	q = chronos.Query{Job: c.param("job"), Kind: c.param("kind"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
+	q.Phase = chronos.Phase(c.param(paramPhase.name))
+	if q.Replaced, err = c.flag("replaced"); err != nil {
+		return q, err
+	}
+	if q.Dismissed, err = c.flag("dismissed"); err != nil {
+		return q, err
+	}
+	if q.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
+		return q, err
+	}
+	if q.Owed, err = c.isTrue(paramOwed.name); err != nil {
+		return q, err
+	}
+	if q.Wanted, err = c.isTrue(paramWanted.name); err != nil {
+		return q, err
+	}
+	if q.Expired, err = c.flag(paramExpired.name); err != nil {
+		return q, err
+	}
+	if q.KeptSteps, err = c.isTrue(paramKeptSteps.name); err != nil {
+		return q, err
+	}
 	q.ID = c.param("id")
 	q.Error = c.param("error")
 	if q.Payload, err = c.searchPayloads(); err != nil {
@@ -69,9 +64,6 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 			return q, invalid("status", fmt.Sprintf("%q is none", s))
 		}
 		q.Status = append(q.Status, chronos.Status(s))
-	}
-	if narrowing.Phase != "" && len(q.Status) == 0 { // the index then passes all that have ended
-		q.Status = unfinishedStatuses
 	}
 	if q.From, err = c.timeParam("from"); err != nil {
 		return q, err
@@ -161,13 +153,11 @@ func getExecution(c *call) error {
 		out.KeptSteps = risks.KeptSteps
 	}
 	if x.HasCheckpoint {
-		steps, err := bridge.Of(c.sched()).Steps(c.ctx, c.id)
+		finished, unhandled, err := bridge.CallsOf(c.sched()).Steps(c.ctx, c.id)
 		if err != nil {
 			return err
 		}
-		for _, step := range steps {
-			out.Steps = append(out.Steps, apijson.Step(step))
-		}
+		out.Steps = showSteps(finished, unhandled)
 	}
 	var logs []chronos.AttemptLog
 	for _, l := range interim {

@@ -31,15 +31,15 @@ func listFindings(c *call) error {
 
 // readableFindings returns the findings that the caller may see. It asks without a filter if it can, because any
 // filter hides the findings about whole kinds. An Authorize that only refuses certain jobs allows AllJobs, too.
-func (c *call) readableFindings() ([]bridge.Finding, error) {
-	find := bridge.Of(c.sched()).Findings
+func (c *call) readableFindings() ([]chronos.Finding, error) {
+	find := c.sched().Findings
 	if only := c.param(paramFindingsOfJob.name); only != "" { // Authorize has allowed this job
 		isOnly := func(job string) (bool, error) { return job == only, nil }
 		return find(bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Jobs = isOnly }))
 	}
 	if c.canRead(AllJobs) {
 		found, err := find(c.ctx)
-		isHidden := func(f bridge.Finding) bool { return f.Subject.Job != "" && !c.canRead(f.Subject.Job) }
+		isHidden := func(f chronos.Finding) bool { return f.Subject.Job != "" && !c.canRead(f.Subject.Job) }
 		if !slices.ContainsFunc(found, isHidden) {
 			return found, err
 		}
@@ -47,18 +47,18 @@ func (c *call) readableFindings() ([]bridge.Finding, error) {
 	return find(c.onlyReadable())
 }
 
-func showFinding(f bridge.Finding) apijson.Finding {
+func showFinding(f chronos.Finding) apijson.Finding {
 	out := apijson.Finding{
-		Code: f.Code, Severity: f.Severity, OnList: f.OnList, Subject: apijson.Subject(f.Subject), Since: f.Since,
+		Code: string(f.Code), Severity: string(f.Severity), OnList: f.OnList, Subject: apijson.Subject(f.Subject), Since: f.Since,
 		Text: f.Text, Repair: f.Repair, Error: f.Error,
 	}
-	if s := f.Selection; s != nil {
+	if q := f.Selection; q != nil {
 		out.Selection = &apijson.RepairSelection{
-			Job: s.Job, Kind: s.Kind, NeverRan: s.NeverRan, Owed: s.Owed, Origin: s.Origin, Status: s.Status, EndedFrom: s.EndedFrom, ErrorGroup: s.ErrorGroup,
-			Expired: s.Expired, KeptSteps: s.KeptSteps,
+			Job: q.Job, Kind: q.Kind, Stage: string(q.Stage), NeverRan: q.NeverRan, Owed: q.Owed, Origin: string(q.Origin),
+			EndedFrom: q.EndedFrom, ErrorGroup: q.ErrorGroup, Expired: q.Expired, KeptSteps: q.KeptSteps,
 		}
-		if len(s.Status) == 0 && !s.NeverRan { // as in a redrive; a list would also have the successes
-			out.Selection.Stage = string(chronos.StageFailed)
+		for _, status := range q.Status {
+			out.Selection.Status = append(out.Selection.Status, string(status))
 		}
 	}
 	return out

@@ -52,8 +52,8 @@ func listGroupJobs(c *call) error {
 func (c *call) showGroupWork(work ledger.GroupWork) apijson.GroupInJob {
 	phases := work.Unfinished
 	out := apijson.GroupInJob{
-		Job: work.Job, Due: phases[bridge.PhaseDue], Booked: phases[bridge.PhaseBooked], Sleeping: phases[bridge.PhaseSleeping],
-		Retrying: phases[bridge.PhaseRetrying], Running: phases[bridge.PhaseRunning], Failed: work.Failed, NeverRan: work.NeverRan,
+		Job: work.Job, Due: phases[ledger.PhaseDue], Booked: phases[ledger.PhaseBooked], Sleeping: phases[ledger.PhaseSleeping],
+		Retrying: phases[ledger.PhaseRetrying], Running: phases[ledger.PhaseRunning], Failed: work.Failed, NeverRan: work.NeverRan,
 		CanEnd: true,
 	}
 	for _, n := range phases {
@@ -67,8 +67,7 @@ func (c *call) showGroupWork(work ledger.GroupWork) apijson.GroupInJob {
 
 // pauseOfGroup returns nil if the group is not paused in the job.
 func (c *call) pauseOfGroup(job, group string) (*apijson.PausedGroup, error) {
-	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = group })
-	for g, err := range c.sched().PausedGroups(ctx, job) {
+	for g, err := range bridge.CallsOf(c.sched()).PausedGroups(c.ctx, job, group) {
 		if err != nil {
 			return nil, err
 		}

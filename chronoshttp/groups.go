@@ -64,8 +64,7 @@ func listPausedGroups(c *call) error {
 		return err
 	}
 	out := apijson.PausedGroups{Items: []apijson.PausedGroup{}}
-	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = max(only, c.param("cursor")) })
-	for g, err := range c.sched().PausedGroups(ctx, c.id) {
+	for g, err := range bridge.CallsOf(c.sched()).PausedGroups(c.ctx, c.id, max(only, c.param("cursor"))) {
 		if err != nil {
 			return err
 		}

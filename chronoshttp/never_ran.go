@@ -32,12 +32,10 @@ func countNeverRan(c *call) error {
 func (c *call) countLateRuns(q chronos.Query, bound int) (apijson.NeverRan, error) {
 	out := apijson.NeverRan{At: time.Now().UTC()}
 	q.NeverRan = true
-	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) {
-		s.Narrowing.Wanted = true
-		s.Narrowing.Dismissed = cmp.Or(s.Narrowing.Dismissed, new(bool))
-	})
+	q.Wanted = true
+	q.Dismissed = cmp.Or(q.Dismissed, new(bool))
 	read := 0
-	for x, err := range c.sched().Executions(ctx, q) {
+	for x, err := range c.sched().Executions(c.ctx, q) {
 		if err != nil {
 			return out, err
 		}

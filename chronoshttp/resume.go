@@ -38,8 +38,7 @@ func resumeGroup(c *call) error {
 
 // groupPausedAt returns when the pause of a group began, or the zero time if it has none.
 func (c *call) groupPausedAt(group string) (time.Time, error) {
-	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = group })
-	for g, err := range c.sched().PausedGroups(ctx, c.id) {
+	for g, err := range bridge.CallsOf(c.sched()).PausedGroups(c.ctx, c.id, group) {
 		if err != nil || g.Group == group {
 			return g.PausedAt, err
 		}
@@ -103,7 +102,9 @@ func (c *call) skippedSince(group string, pausedAt time.Time) (*apijson.Skipped,
 func (c *call) addExcused(out *apijson.Skipped, q chronos.Query) error {
 	q.NeverRan = true
 	isWanted := map[string]bool{}
-	for x, err := range c.sched().Executions(bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing.Wanted = true }), q) {
+	wanted := q
+	wanted.Wanted = true
+	for x, err := range c.sched().Executions(c.ctx, wanted) {
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package chronoshttp
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -83,16 +82,17 @@ func (c *call) addPart(out *apijson.Simulation, minutes map[int64]int, body apij
 	out.AllJobs += part.of
 	ctx := c.onlyReadable() // a draft may have the ID of a job that the caller may not read
 	jobs := part.jobs
+	var skips scheduleFilter
 	if body.SkipFrequent {
 		jobs = c.withoutFrequentSchedules(body, jobs)
 		out.Frequent += part.scaled(len(part.jobs) - len(jobs))
-		ctx = withoutFrequentGroups(ctx, body, func(groups int) { out.FrequentSchedules += part.scaled(groups) })
+		skips = frequentSchedules(body, func(groups int) { out.FrequentSchedules += part.scaled(groups) })
 	}
 	past, err := c.recentExecutions(jobs)
 	if err != nil {
 		return err
 	}
-	sim, refused := c.sched().Simulate(ctx, jobs, body.From, body.To.Add(-time.Nanosecond), past...)
+	sim, refused := bridge.CallsOf(c.sched()).Simulate(ctx, jobs, body.From, body.To.Add(-time.Nanosecond), past, skips)
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
@@ -130,10 +130,12 @@ func (c *call) withoutFrequentSchedules(body apijson.Simulate, jobs []chronos.Jo
 	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool { return isFrequent(simulatedDue(c.ctx, j, body.From, body.To, 0)) })
 }
 
-// withoutFrequentGroups returns a context with which a simulation leaves out the schedules of groups that are due more
-// than once a minute, and counts them.
-func withoutFrequentGroups(ctx context.Context, body apijson.Simulate, count func(groups int)) context.Context {
-	skips := func(next func(time.Time) (time.Time, bool), groups int) bool {
+// A scheduleFilter decides about a schedule that stands for so many groups. next returns its first due time after a time.
+type scheduleFilter = func(next func(time.Time) (time.Time, bool), groups int) bool
+
+// frequentSchedules selects the schedules of groups that are due more than once a minute, and counts them.
+func frequentSchedules(body apijson.Simulate, count func(groups int)) scheduleFilter {
+	return func(next func(time.Time) (time.Time, bool), groups int) bool {
 		frequent := isFrequent(func(yield func(time.Time) bool) {
 			at, ok := next(body.From)
 			for ok && at.Before(body.To) && yield(at) {
@@ -145,7 +147,6 @@ func withoutFrequentGroups(ctx context.Context, body apijson.Simulate, count fun
 		}
 		return frequent
 	}
-	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.SkipsSchedule = skips })
 }
 
 // isFrequent reports whether the first frequentAfter due times come more than once a minute.

@@ -181,7 +181,7 @@ func TestOneIncidentPagesOnce(t *testing.T) {
 			r.sampleFor(s, time.Minute)
 			for _, f := range s.Verdict() {
 				if troubles.UrgencyOf(f) == troubles.Red {
-					codes[f.Code] = true
+					codes[string(f.Code)] = true
 				}
 			}
 			if minute == 30 {

@@ -1,5 +1,5 @@
 // Package bridge has what the project's other modules, such as chronoshttp, need of a scheduler beyond its public
-// API. [Of] reaches into a scheduler, and a [Scope] restricts its public calls.
+// API. [Of] reaches into a scheduler, [CallsOf] returns its further calls, and a [Scope] restricts its public calls.
 package bridge
 
 import (
@@ -37,25 +37,12 @@ type Bridge struct {
 	CountLateRuns func(id string, from, to time.Time) (int, error)
 	// RedriveRisks returns what speaks against a plain redrive of an execution.
 	RedriveRisks func(id string) (RedriveRisks, error)
-	// Steps is Scheduler.Steps with the errors of failed steps.
-	Steps func(ctx context.Context, id string) ([]Step, error)
-	// Findings is Scheduler.Findings with further fields.
-	Findings func(context.Context) ([]Finding, error)
 
 	jobOfHandler sync.Map
 }
 
-// RedriveRisks says which of these conditions of a Narrowing an execution meets.
+// RedriveRisks says which of these conditions of a chronos.Query an execution meets.
 type RedriveRisks struct{ Expired, KeptSteps bool }
-
-// Step is a chronos.SavedStep with its error. Programs convert that type, so it cannot get a field.
-type Step struct {
-	Name      string
-	At, Until time.Time
-	Failed    bool
-	Error     string // only its text: the stored fields may have secrets
-	Unhandled bool   // its error has ended an attempt, so a plain redrive repeats the step
-}
 
 // Source is the state from which lists read.
 type Source struct {
@@ -67,9 +54,17 @@ type Source struct {
 
 // Holder is the type that chronos.Scheduler embeds. It has no exported field or method, so it adds nothing to the
 // public API.
-type Holder struct{ bridge Bridge }
+type Holder[Calls any] struct {
+	bridge Bridge
+	calls  Calls
+}
 
-func (h *Holder) heldBridge() *Bridge { return &h.bridge }
+func (h *Holder[Calls]) heldBridge() *Bridge { return &h.bridge }
+func (h *Holder[Calls]) heldCalls() *Calls   { return &h.calls }
+
+// CallsOf returns the methods that a scheduler has for other modules. Their signatures have types of package chronos,
+// which this package cannot import, so that package declares them.
+func CallsOf[Calls any](s interface{ heldCalls() *Calls }) *Calls { return s.heldCalls() }
 
 // Scheduler stands for *chronos.Scheduler, which this package cannot import.
 type Scheduler interface{ heldBridge() *Bridge }

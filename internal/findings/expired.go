@@ -1,9 +1,5 @@
 package findings
 
-import (
-	"github.com/chronos-go/chronos/internal/bridge"
-)
-
 // An item that expires before its first attempt needs no repair, because the program has asked for that. But a job that
 // loses much of its work in this way does not do its duty.
 
@@ -30,7 +26,7 @@ func (l *look) checkExpired(j *job) {
 	f := &Finding{Code: Dropped, Subject: j.expired.subject, Since: timeOf(since), isExpired: true}
 	f.Text = sentence("%s of job %s expired before a first attempt", atLeast(l.isCut, plural(n, "item")), j.id)
 	f.Text = withRemark(f.Text, muchIsAffected)
-	all := f.repairMany(bridge.Selection{Job: j.id, Origin: "trigger", Status: []string{"missed"}}, risks{hasExpired: true, mayExpire: true})
+	all := f.repairMany(Selection{Job: j.id, Origin: "trigger", Status: []string{"missed"}}, risks{hasExpired: true, mayExpire: true})
 	cure := "make the attempts faster, or raise Job.Parallel, Options.Concurrency or Job.Expires"
 	if j.state.Paused || l.groupPause(j, j.expired.group) != nil {
 		cure = "items also expire during a pause, so end that when you can"

@@ -59,7 +59,7 @@ func TestExpiredItems(t *testing.T) {
 			}
 		}
 		s.now = 9 * hour
-		if found, err := s.finder.Find(nil); err != nil || found[0].Code != string(Dropped) || found[0].Severity != string(Critical) {
+		if found, err := s.finder.Find(nil); err != nil || found[0].Code != Dropped || found[0].Severity() != Critical {
 			t.Errorf("the findings are %+v, %v", found, err)
 		}
 	})

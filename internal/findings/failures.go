@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
 	"github.com/chronos-go/chronos/store"
@@ -191,10 +190,10 @@ func (l *look) unrepaired(j *job) *Finding {
 		f.isLastRun = !j.needsEachRun()
 		f.Text = sentence("%s of %s failed%s", j.nameOfFailedRun(), owner, l.when(t.tally))
 	case j.isPlainQueue() && !j.hasEndedByRestore: // each failure counts, but a dismissal also takes what never ran
-		r = f.repairMany(bridge.Selection{Job: j.id}, t.risks)
+		r = f.repairMany(Selection{Job: j.id}, t.risks)
 		r.dismissed += " --owed"
 	default:
-		r = f.repairMany(bridge.Selection{Job: j.id, Owed: true}, t.risks)
+		r = f.repairMany(Selection{Job: j.id, Owed: true}, t.risks)
 	}
 	if j.heavyHarms&failed != 0 {
 		f.Text = withRemark(f.Text, muchIsAffected)

@@ -29,7 +29,7 @@ type Finding struct {
 	Subject             Subject
 	Since               time.Time
 	Text, Repair, Error string
-	Selection           *bridge.Selection
+	Selection           *Selection
 
 	urgency          urgency // a rule about work leaves it to judge
 	holdsSince       int64   // since when its execution holds up other work; 0 if it does not
@@ -61,9 +61,13 @@ type Finding struct {
 }
 
 // Subject is chronos.Subject.
-type Subject = bridge.Subject
+type Subject struct{ Node, Kind, Job, Group, Execution string }
 
-func (f *Finding) severity() Severity {
+// OnList reports whether a finding is a warning that can wait until somebody looks.
+func (f *Finding) OnList() bool { return f.urgency == onList }
+
+// Severity returns how urgent a finding is.
+func (f *Finding) Severity() Severity {
 	if f.urgency == critical {
 		return Critical
 	}
@@ -112,7 +116,7 @@ func NewFinder(view func(func(*store.Reader) error) error, now func() time.Time,
 }
 
 // Find returns the findings, most urgent first. Unless allows is nil, it leaves out all that concerns other jobs.
-func (f *Finder) Find(allows bridge.JobFilter) (shown []bridge.Finding, _ error) {
+func (f *Finder) Find(allows bridge.JobFilter) ([]Finding, error) {
 	l, err := f.look(f.node(), true)
 	if err != nil {
 		return nil, err
@@ -123,13 +127,7 @@ func (f *Finder) Find(allows bridge.JobFilter) (shown []bridge.Finding, _ error)
 			return nil, err
 		}
 	}
-	for _, one := range verdict(found, l.isCut && allows == nil) {
-		shown = append(shown, bridge.Finding{
-			Code: string(one.Code), Severity: string(one.severity()), OnList: one.urgency == onList, Subject: one.Subject, Since: one.Since,
-			Text: one.Text, Repair: one.Repair, Selection: one.Selection, Error: one.Error,
-		})
-	}
-	return shown, nil
+	return verdict(found, l.isCut && allows == nil), nil
 }
 
 // look applies the rules about the node, and with atWork also the rules about jobs.

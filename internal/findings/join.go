@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -159,10 +158,10 @@ func risksOfAll(alike []*Finding) (all risks) {
 }
 
 // failuresOf selects the executions of several Failing findings with one kind and pattern. A job has only one of those.
-func failuresOf(alike []*Finding) bridge.Selection {
+func failuresOf(alike []*Finding) Selection {
 	// The time spares older failures, for which later runs have made up.
 	oldest := slices.MinFunc(alike, func(a, b *Finding) int { return a.countsFrom.Compare(b.countsFrom) })
-	s := bridge.Selection{Kind: oldest.Subject.Kind, ErrorGroup: oldest.pattern, EndedFrom: oldest.countsFrom.Truncate(time.Second)}
+	s := Selection{Kind: oldest.Subject.Kind, ErrorGroup: oldest.pattern, EndedFrom: oldest.countsFrom.Truncate(time.Second)}
 	if slices.ContainsFunc(alike, func(f *Finding) bool { return f.isRelapse }) {
 		s.Status = onlyFailures
 	} else {

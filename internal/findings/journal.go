@@ -117,7 +117,7 @@ func (j *journal) report(f Finding, l *look) {
 		e.patience = known.patience
 	}
 	j.entries[f.cause()] = e
-	fields := f.fields("group", f.Subject.Group, "severity", string(f.severity()), "problem", f.Text, "repair", f.Repair, "error", f.Error)
+	fields := f.fields("group", f.Subject.Group, "severity", string(f.Severity()), "problem", f.Text, "repair", f.Repair, "error", f.Error)
 	if f.urgency == onList {
 		j.say(slog.LevelInfo, "chronos: needs attention later; it is on the list", fields...)
 	} else {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit/neverran"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/ledger/scheduleend"
@@ -101,7 +100,7 @@ func (l *look) checkOwed(j *job) {
 		why += " or its absence from the program"
 	}
 	f := &Finding{Code: Dropped, Subject: t.subject, Since: timeOf(t.first), isOwed: true}
-	r := f.repairMany(bridge.Selection{Job: j.id, NeverRan: true, Owed: true}, t.risks)
+	r := f.repairMany(Selection{Job: j.id, NeverRan: true, Owed: true}, t.risks)
 	all := r.dismissed
 	repair := r.redriveOrDismiss()
 	rest := "no later run has made up for that"
@@ -140,7 +139,7 @@ func (l *look) checkWithoutRuns(j *job) {
 	f := &Finding{Code: Dropped, Subject: t.subject, Since: timeOf(t.first), lacksRuns: true}
 	records := t.subject.Execution
 	if t.count > 1 && j.owed.count == 0 { // or it could give up owed due times, too
-		records = f.setSelection(bridge.Selection{Job: j.id, NeverRan: true, Owed: true, Status: []string{"dropped"}})
+		records = f.setSelection(Selection{Job: j.id, NeverRan: true, Owed: true, Status: []string{"dropped"}})
 	}
 	f.Text = sentence("job %s has %s without any run, because earlier runs have used up Job.MaxRuns", j.id, l.amount(t, "new schedule"))
 	f.Repair = repair + "; or accept it: chronos dismiss " + records
@@ -155,7 +154,7 @@ func (l *look) checkDropped(j *job) {
 	}
 	f := &Finding{Code: Dropped, Subject: t.subject, Since: timeOf(t.first)}
 	f.Text = sentence("job %s has left out %s %s", j.id, l.amount(t, "item"), whyLeftOut[t.reason])
-	r := f.repairMany(bridge.Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}, t.risks)
+	r := f.repairMany(Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}, t.risks)
 	f.Repair = r.redriveOrDismiss()
 	if t.reason == store.Reason_REASON_OVERLAP {
 		f.Repair = r.withFirstStep("set Job.Parallel", f.Repair)

@@ -57,7 +57,7 @@ func TestUnreadableStateIsNeverWell(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 	node.Err = broken
-	if found, err := f.Find(nil); err != nil || len(found) != 1 || found[0].Code != string(SchedulerError) {
+	if found, err := f.Find(nil); err != nil || len(found) != 1 || found[0].Code != SchedulerError {
 		t.Errorf("a stopped scheduler has %+v, %v", found, err)
 	}
 }

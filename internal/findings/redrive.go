@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -58,7 +57,7 @@ func (f *Finding) repairOne(id string, r risks) repair {
 }
 
 // repairMany gives f the selection of what the repair redrives, or else of what it dismisses.
-func (f *Finding) repairMany(s bridge.Selection, r risks) repair {
+func (f *Finding) repairMany(s Selection, r risks) repair {
 	f.risks = r
 	args := f.setSelection(s)
 	if expired := r.haveAllExpired(); r.mayExpire {

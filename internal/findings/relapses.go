@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -73,7 +72,7 @@ func (l *look) checkRelapses(j *job) {
 		f.Subject.Group = ""
 		f.Since = timeOf(all.first)
 		f.Text = sentence("%s of job %s failed, the last %s, and its failures keep coming back", atLeast(l.isCut, plural(all.read, "run")), j.id, ago(l.age(x.EndedAt)))
-		f.Repair = "fix the cause; or accept it: chronos dismiss " + f.setSelection(bridge.Selection{Job: j.id, Origin: "schedule", Status: onlyFailures})
+		f.Repair = "fix the cause; or accept it: chronos dismiss " + f.setSelection(Selection{Job: j.id, Origin: "schedule", Status: onlyFailures})
 	}
 	l.add(f)
 }

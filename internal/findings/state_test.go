@@ -86,10 +86,10 @@ func (s *state) wantFor(allows bridge.JobFilter, wanted string) shown {
 	s.must(err)
 	var all []string
 	for _, f := range found {
-		one := strings.TrimSpace(f.Code + " " + f.Subject.Job + " " + f.Subject.Group)
-		if f.Severity == string(Critical) {
+		one := strings.TrimSpace(string(f.Code) + " " + f.Subject.Job + " " + f.Subject.Group)
+		if f.Severity() == Critical {
 			one += " (alarm)"
-		} else if !f.OnList {
+		} else if !f.OnList() {
 			one += " (warning)"
 		}
 		all = append(all, one)
@@ -127,7 +127,7 @@ func (s *state) wantFrom(at time.Duration, wanted string) shown {
 // shown is a finding as a user gets it.
 type shown struct {
 	t *testing.T
-	bridge.Finding
+	Finding
 }
 
 func (f shown) check(ok bool, what string, value any) shown {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/heap"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -29,7 +28,7 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	if q.Payload != "" {
 		return withPayload(ctx, s, q)
 	}
-	if q.Narrowing != (bridge.Narrowing{Dismissed: q.Narrowing.Dismissed}) {
+	if q.Narrowing != (Narrowing{Dismissed: q.Narrowing.Dismissed}) {
 		q.WithoutRecords = false
 	}
 	if q.NeverRan {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -78,7 +77,7 @@ func TestSparseListOfAJobUsesTheIndex(t *testing.T) {
 		{"dense", 1, PageSize + 10, 0},
 		{"large", 1, 3, 0},
 	} {
-		passed := bridge.PassedEntries{Max: c.max}
+		passed := PassedEntries{Max: c.max}
 		rows, err := s.list(t.Context(), Query{Passed: &passed, Job: c.job, Statuses: final(failed)})
 		if err != nil || len(rows) != c.rows || passed.Passed != c.passed || passed.TooLong() != (c.max == 10) {
 			t.Errorf("%+v: %d rows, %+v, %v", c, len(rows), passed, err)

@@ -6,14 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
 // GroupWork counts the executions of a group in one job that are unfinished or wait for a repair.
 type GroupWork struct {
 	Job              string
-	Unfinished       bridge.PhaseCounts
+	Unfinished       PhaseCounts
 	Failed, NeverRan int // without those that are dismissed
 }
 
@@ -44,7 +43,7 @@ func (q GroupJobs) List(ctx context.Context, s Source) ([]GroupWork, error) {
 	open := AnyStatus()
 	open.Final = slices.DeleteFunc(open.Final, NeedsNoDismissal)
 	executions := Query{
-		Group: q.Group, Statuses: open, Narrowing: bridge.Narrowing{Dismissed: new(bool)},
+		Group: q.Group, Statuses: open, Narrowing: Narrowing{Dismissed: new(bool)},
 		Due: store.Always, Ended: store.Always, WithoutReasons: true,
 	}
 	for row, err := range Executions(ctx, s, executions) {
@@ -101,7 +100,7 @@ func (f *firstJobs) add(job string) (*GroupWork, error) {
 	if listed, err := f.listed.Of(job, f.isListed); !listed {
 		return nil, err
 	}
-	f.work[job] = &GroupWork{Job: job, Unfinished: bridge.PhaseCounts{}}
+	f.work[job] = &GroupWork{Job: job, Unfinished: PhaseCounts{}}
 	return f.work[job], nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/heap"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -24,7 +23,7 @@ type indexList struct {
 	left  int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
-	ofOthers   *bridge.PassedEntries
+	ofOthers   *PassedEntries
 	incomplete bool // the index is not complete, so the list has ended early
 }
 
@@ -33,7 +32,7 @@ type indexList struct {
 func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
-		list.ofOthers = cmp.Or(q.Passed, &bridge.PassedEntries{})
+		list.ofOthers = cmp.Or(q.Passed, &PassedEntries{})
 		if job, exec, ok := store.SplitID(q.After); ok {
 			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
 		}

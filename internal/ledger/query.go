@@ -40,9 +40,9 @@ type Query struct {
 	// record.
 	WithoutReasons bool
 	// Narrowing has further conditions. The index answers only Dismissed, so the others override WithoutRecords.
-	Narrowing bridge.Narrowing
+	Narrowing Narrowing
 	// Passed, unless it is nil, counts and limits the entries of other jobs that the list of one job passes.
-	Passed *bridge.PassedEntries
+	Passed *PassedEntries
 	// Caller is the fencing token of the attempt whose handler asks, 0 if there is none. That attempt is running, even if
 	// the state still has it on standby.
 	Caller uint64
@@ -78,20 +78,20 @@ func IsRetrying(x *store.Execution) bool {
 }
 
 // PhaseOf returns the phase of an execution at a time, or "" if it has ended.
-func PhaseOf(x *store.Execution, now time.Time) bridge.Phase {
+func PhaseOf(x *store.Execution, now time.Time) Phase {
 	switch {
 	case x.Status != store.Status_STATUS_PENDING:
 		return ""
 	case IsRunning(x, now):
-		return bridge.PhaseRunning
+		return PhaseRunning
 	case x.ReadyAt <= now.UnixNano():
-		return bridge.PhaseDue
+		return PhaseDue
 	case x.Sleeping:
-		return bridge.PhaseSleeping
+		return PhaseSleeping
 	case IsRetrying(x) || store.AwaitsRetry(x):
-		return bridge.PhaseRetrying
+		return PhaseRetrying
 	}
-	return bridge.PhaseBooked
+	return PhaseBooked
 }
 
 // has reports whether the status that an execution has at a time is in the set.
@@ -174,11 +174,15 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 // selectsLeftOut applies NeverRan, and the conditions of q.Narrowing that the record alone does not decide.
 func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execution) (bool, error) {
 	n := q.Narrowing
-	switch {
-	case q.NeverRan && (!store.NeverRan(x) || max(x.Due, x.RangeTo) < q.reaches):
+	if q.NeverRan && (!store.NeverRan(x) || max(x.Due, x.RangeTo) < q.reaches) {
 		return false, nil
-	case n.Owed:
-		return q.obligations.NeedsRepair(r, job, exec, x)
+	}
+	if n.Owed {
+		if isOwed, err := q.obligations.NeedsRepair(r, job, exec, x); !isOwed || err != nil {
+			return false, err
+		}
+	}
+	switch {
 	case n.Wanted && store.NeverRan(x):
 		obligation, err := q.obligations.Of(r, job, exec, x)
 		return obligation != store.Obligation_OBLIGATION_EXCUSED && store.WhyNoMakeUp(x) == "", err
@@ -214,7 +218,7 @@ func (q *Query) selectsNarrowed(x *store.Execution, now time.Time) bool {
 	if n.Phase != "" && n.Phase != PhaseOf(x, now) {
 		return false
 	}
-	if n.Phase == bridge.PhaseDue && x.ReadyAt > q.Due.To {
+	if n.Phase == PhaseDue && x.ReadyAt > q.Due.To {
 		return false
 	}
 	return !n.AwaitsRetry || store.AwaitsRetry(x)
@@ -224,3 +228,13 @@ func (q *Query) selectsNarrowed(x *store.Execution, now time.Time) bool {
 func IsReplaced(x *store.Execution) bool {
 	return x.Superseded || x.Reason == store.Reason_REASON_REPLACED
 }
+
+// PassedEntries counts the entries of other jobs that the list of one job passes in the query index. They are the part of
+// its cost that Query.Limit does not bound. A PassedEntries serves one list at a time.
+type PassedEntries struct {
+	Max    int // the list ends early once it has passed more entries; 0 is no limit
+	Passed int
+}
+
+// TooLong reports whether the list has ended early.
+func (p *PassedEntries) TooLong() bool { return p.Max > 0 && p.Passed > p.Max }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
@@ -16,7 +15,7 @@ type FindingCounts map[findingLabels]findingCount
 // findingCount counts findings, and those of them that are on the list.
 type findingCount struct{ all, onList int }
 
-func (c FindingCounts) add(labels findingLabels, f bridge.Finding) {
+func (c FindingCounts) add(labels findingLabels, f chronos.Finding) {
 	n := c[labels]
 	n.all++
 	if f.OnList {
@@ -46,7 +45,7 @@ type findingCounter struct {
 	endedAt map[findingLabels]time.Time // zero while the series has findings
 }
 
-func (c *findingCounter) count(found []bridge.Finding, now time.Time) FindingCounts {
+func (c *findingCounter) count(found []chronos.Finding, now time.Time) FindingCounts {
 	counts := c.countByKind(found, now)
 	for _, code := range findings.Codes {
 		for _, severity := range findings.Severities {
@@ -54,12 +53,12 @@ func (c *findingCounter) count(found []bridge.Finding, now time.Time) FindingCou
 		}
 	}
 	for _, f := range found {
-		counts.add(findingLabels{code: f.Code, severity: f.Severity}, f)
+		counts.add(findingLabels{code: string(f.Code), severity: string(f.Severity)}, f)
 	}
 	return counts
 }
 
-func (c *findingCounter) countByKind(found []bridge.Finding, now time.Time) FindingCounts {
+func (c *findingCounter) countByKind(found []chronos.Finding, now time.Time) FindingCounts {
 	counts := FindingCounts{}
 	for labels, at := range c.endedAt {
 		if at.IsZero() || now.Sub(at) < endReportedFor {
@@ -70,7 +69,7 @@ func (c *findingCounter) countByKind(found []bridge.Finding, now time.Time) Find
 		if i > 0 && countsTheRest(f, found[i-1]) {
 			continue
 		}
-		labels := findingLabels{code: f.Code, severity: f.Severity, kind: labelOfKind(f.Subject.Kind), isByKind: true}
+		labels := findingLabels{code: string(f.Code), severity: string(f.Severity), kind: labelOfKind(f.Subject.Kind), isByKind: true}
 		if _, ok := counts[labels]; !ok && labels.kind != "" && len(counts) >= findingSeriesMax {
 			labels.kind = chronos.KindOther
 		}
@@ -90,15 +89,15 @@ func (c *findingCounter) countByKind(found []bridge.Finding, now time.Time) Find
 
 // countsTheRest reports whether a finding only ends a shortened answer. That already has each of its kinds, so a series
 // for it would raise a second alert for the same trouble.
-func countsTheRest(f, previous bridge.Finding) bool {
-	return f.Subject == bridge.Subject{} && f.Code == previous.Code && f.Severity == previous.Severity
+func countsTheRest(f, previous chronos.Finding) bool {
+	return f.Subject == chronos.Subject{} && f.Code == previous.Code && f.Severity == previous.Severity
 }
 
 // searchFindings returns the search that counts the findings of a scheduler.
 func searchFindings(ctx context.Context, s *chronos.Scheduler) *search[FindingCounts] {
 	var counter findingCounter
 	return &search[FindingCounts]{find: func() (FindingCounts, error) {
-		found, err := bridge.Of(s).Findings(ctx)
+		found, err := s.Findings(ctx)
 		if err != nil {
 			return nil, err
 		}

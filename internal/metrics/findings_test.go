@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos"
 )
 
-func failingKind(kind string) bridge.Finding {
-	return bridge.Finding{Code: "failing", Severity: "critical", Subject: bridge.Subject{Kind: kind, Job: "a"}}
+func failingKind(kind string) chronos.Finding {
+	return chronos.Finding{Code: "failing", Severity: "critical", Subject: chronos.Subject{Kind: kind, Job: "a"}}
 }
 
 func findingSeries(read reader, counts FindingCounts) map[string]float64 {
@@ -21,7 +21,7 @@ func findingSeries(read reader, counts FindingCounts) map[string]float64 {
 }
 
 func TestFindingsByKind(t *testing.T) {
-	counts := new(findingCounter).count([]bridge.Finding{
+	counts := new(findingCounter).count([]chronos.Finding{
 		failingKind("mail"), failingKind("mail"), failingKind("bad\xff"), failingKind(""),
 		{Code: "failing", Severity: "critical", Text: "And 5 more findings with the code failing."},
 		{Code: "restored", Severity: "warning"},
@@ -37,12 +37,12 @@ func TestFindingsByKind(t *testing.T) {
 
 func TestEndOfAFindingIsASample(t *testing.T) {
 	const name = "mail failing critical"
-	mail := []bridge.Finding{failingKind("mail")}
+	mail := []chronos.Finding{failingKind("mail")}
 	var c findingCounter
 	now := time.Now()
 	for i, step := range []struct {
 		after time.Duration
-		found []bridge.Finding
+		found []chronos.Finding
 		want  map[string]float64
 	}{
 		{0, mail, map[string]float64{name: 1}},
@@ -61,8 +61,8 @@ func TestEndOfAFindingIsASample(t *testing.T) {
 
 func TestSeriesOfFindingsAreBounded(t *testing.T) {
 	var c findingCounter
-	c.count([]bridge.Finding{failingKind("mail")}, time.Now())
-	var found []bridge.Finding
+	c.count([]chronos.Finding{failingKind("mail")}, time.Now())
+	var found []chronos.Finding
 	for i := range findingSeriesMax + 6 {
 		found = append(found, failingKind(fmt.Sprint("webhook:", i)))
 	}
@@ -78,8 +78,8 @@ func TestSeriesOfFindingsAreBounded(t *testing.T) {
 }
 
 func TestEntriesOfTheListAreAlsoWarnings(t *testing.T) {
-	mail := bridge.Subject{Kind: "mail"}
-	counts := new(findingCounter).count([]bridge.Finding{
+	mail := chronos.Subject{Kind: "mail"}
+	counts := new(findingCounter).count([]chronos.Finding{
 		failingKind("mail"), {Code: "dropped", Severity: "warning", Subject: mail},
 		{Code: "hung", Severity: "warning", Subject: mail}, {Code: "hung", Severity: "warning", Subject: mail, OnList: true},
 	}, time.Now())

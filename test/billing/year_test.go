@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
@@ -133,16 +132,17 @@ func (y *year) follow(f chronos.Finding) {
 	_, command, _ := strings.Cut(f.Repair, "chronos ")
 	command, _, _ = strings.Cut(command, ";")
 	command, isOwed := strings.CutSuffix(command, " --owed")
-	ctx := bridge.WithScope(y.Ctx, func(s *bridge.Scope) { s.Narrowing.Owed = isOwed })
 	switch command {
 	case "resume job":
-		y.Must(y.Resume(ctx, "job"))
+		y.Must(y.Resume(y.Ctx, "job"))
 	case "redrive job --all":
-		y.must(y.RedriveAll(ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed}))
+		y.must(y.RedriveAll(y.Ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed, Owed: isOwed}))
 	case "redrive job --all --never-ran":
-		y.must(y.RedriveAll(ctx, neverRan))
+		q := neverRan
+		q.Owed = isOwed
+		y.must(y.RedriveAll(y.Ctx, q))
 	case "redrive " + f.Subject.Execution:
-		y.must(y.Redrive(ctx, f.Subject.Execution))
+		y.must(y.Redrive(y.Ctx, f.Subject.Execution))
 	default:
 		y.T.Fatalf("no repair for %+v", f)
 	}

@@ -24,27 +24,20 @@ import (
 func TestWhichCallObeysWhichField(t *testing.T) {
 	t.Parallel()
 	const bulk = " CancelAll CancelGroup DismissAll RedriveAll RetryNow"
-	yes := true
 	noJob := func(string) (bool, error) { return false, nil }
-	everySchedule := func(func(time.Time) (time.Time, bool), int) bool { return true }
 	table := []struct {
 		field  string
 		scope  bridge.Scope
 		obeyed string
 	}{
 		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Findings Simulate" + bulk},
-		{"SkipsSchedule", bridge.Scope{SkipsSchedule: everySchedule}, "Simulate"},
-		{"Narrowing", bridge.Scope{Narrowing: bridge.Narrowing{Replaced: &yes}}, "Executions CountExecutions ErrorGroups" + bulk},
 		{"Payloads", bridge.Scope{Payloads: func(string, string) (bool, error) { return false, nil }}, ""}, // see TestPayloadFilter
-		{"FirstGroup", bridge.Scope{FirstGroup: "z"}, "PausedGroups"},
 		{"RepeatAge", bridge.Scope{RepeatAge: 24 * time.Hour}, "Trigger TriggerAll"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups TriggerAll(duplicate)"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
-		{"Passed", bridge.Scope{Passed: &bridge.PassedEntries{Max: 1}}, "CountExecutions"},
-		{"Phases", bridge.Scope{Phases: &bridge.PhaseCounts{}}, ""},         // it changes no answer; chronoshttp tests its counts
 		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/system/client repeats the other calls
-		{"FailedSteps", bridge.Scope{FailedSteps: true}, ""},                // it changes no answer; chronoshttp tests the steps
+		{"ByHTTP", bridge.Scope{ByHTTP: true}, ""},                          // it changes only the log
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""},                    // the level is the highest; see TestScopeKeepsTheLevel
 	}
 	unrestricted := answersInScope(t, bridge.Scope{})
@@ -174,15 +167,17 @@ func lengthOf[T any](list iter.Seq2[T, error]) string {
 
 func TestScopeKeepsTheLevel(t *testing.T) {
 	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, next *rig.NextRelease) {
 		r.MustPut(chronos.Job{ID: "job", Handler: "h"})
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		next.Require("Job.Future")
 		ctx := bridge.WithScope(r.Ctx, func(s *bridge.Scope) { s.KeepLevel = true })
 		_, putErr := r.Put(ctx, chronos.Job{ID: "job", Handler: "h", Parallel: 2})
 		_, triggerErr := r.TriggerAll(ctx, "job", []chronos.TriggerRequest{{Group: "a"}})
 		_, eraseErr := r.Erase(ctx, "a")
 		for call, err := range map[string]error{"Put": putErr, "TriggerAll": triggerErr, "Erase": eraseErr} {
 			var refusal *bridge.LevelError
-			if !errors.As(err, &refusal) || refusal.InUse != raftfsm.Level2 {
+			if !errors.As(err, &refusal) || refusal.InUse != raftfsm.Level {
 				r.T.Errorf("%s: %v", call, err)
 			}
 		}

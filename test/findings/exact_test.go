@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
@@ -41,8 +40,7 @@ func TestRepairTouchesWhatTheFindingCounts(t *testing.T) {
 			s.Pass(time.Second)
 
 			f := want(s.T, s.Scheduler, "failing job")[0]
-			ctx := bridge.WithScope(s.Ctx, func(s *bridge.Scope) { s.Narrowing.Owed = strings.Contains(f.Repair, "--owed;") })
-			touched, err := s.DismissAll(ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed})
+			touched, err := s.DismissAll(s.Ctx, chronos.Query{Job: "job", Stage: chronos.StageFailed, Owed: strings.Contains(f.Repair, "--owed;")})
 			if err != nil || !strings.HasPrefix(f.Text, fmt.Sprint(touched, " executions")) || f.Since.Hour() != 0 {
 				t.Errorf("mixture %d: the dismissal takes %d of %+v: %v", n, touched, f, err)
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
@@ -108,8 +107,7 @@ func TestExpiredItemsPageLikeMissedDeadlines(t *testing.T) {
 			if !strings.HasSuffix(seen, "c") || (job.Expires > 0 && strings.Contains(seen, "w")) {
 				s.T.Errorf("with Expires %v, the looks of ten minutes are %s", job.Expires, seen)
 			}
-			owed := bridge.WithScope(s.Ctx, func(scope *bridge.Scope) { scope.Narrowing.Owed = true })
-			n, err := s.DismissAll(owed, chronos.Query{Job: "job"})
+			n, err := s.DismissAll(s.Ctx, chronos.Query{Job: "job", Owed: true})
 			if err != nil || (n == 0) != (job.Expires > 0) {
 				s.T.Errorf("with Expires %v, %d need a repair: %v", job.Expires, n, err)
 			}

@@ -21,10 +21,14 @@ const (
 	namesPerView = 10_000
 )
 
+// A Filter decides about a schedule that stands for so many groups. next returns its first due time after a time.
+type Filter = func(next func(time.Time) (time.Time, bool), groups int) bool
+
 // A Sampler reads the schedules of groups for a simulation.
 type Sampler struct {
 	Source    bridge.Source
-	Scope     bridge.Scope
+	Jobs      bridge.JobFilter // whose schedules it reads; nil: those of all jobs
+	Skips     Filter           // may be nil
 	Schedules *schedule.Cache
 }
 
@@ -53,17 +57,17 @@ func (s Sampler) AddTo(ctx context.Context, jobs []simulate.Job) (err error) {
 	return nil
 }
 
-// count returns how many groups of a job have a schedule, 0 for a job outside the scope.
+// count returns how many groups of a job have a schedule, 0 for a job that Jobs leaves out.
 func (s Sampler) count(job string) (n int, err error) {
 	err = s.Source.View(func(r *store.Reader) error {
 		state, err := r.Schedule(job)
 		n = int(state.GetGroupSchedules())
 		return err
 	})
-	if n == 0 || s.Scope.Jobs == nil {
+	if n == 0 || s.Jobs == nil {
 		return n, err
 	}
-	if allowed, err := s.Scope.Jobs(job); !allowed {
+	if allowed, err := s.Jobs(job); !allowed {
 		return 0, err
 	}
 	return n, nil
@@ -94,7 +98,7 @@ func (s Sampler) sample(ctx context.Context, j *simulate.Job, blockSize int) err
 		if err != nil {
 			return err
 		}
-		if s.Scope.SkipsSchedule == nil || !s.Scope.SkipsSchedule(g.Schedule.Next, g.Weight) {
+		if s.Skips == nil || !s.Skips(g.Schedule.Next, g.Weight) {
 			j.Groups = append(j.Groups, g)
 		}
 	}

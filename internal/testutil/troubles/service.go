@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -46,9 +45,9 @@ const (
 )
 
 // UrgencyOf returns the urgency of a finding.
-func UrgencyOf(f bridge.Finding) Urgency {
+func UrgencyOf(f chronos.Finding) Urgency {
 	switch {
-	case f.Severity == string(chronos.SeverityCritical):
+	case f.Severity == chronos.SeverityCritical:
 		return Red
 	case f.OnList:
 		return OnList
@@ -114,10 +113,10 @@ func (h HealthyService) Live(s *Service, interval time.Duration, check func()) {
 	<-done
 }
 
-// Verdict returns the findings with all their fields.
-func (s *Service) Verdict() []bridge.Finding {
+// Verdict returns the findings, and fails the test if it cannot.
+func (s *Service) Verdict() []chronos.Finding {
 	s.T.Helper()
-	found, err := bridge.Of(s.Scheduler).Findings(s.Ctx)
+	found, err := s.Findings(s.Ctx)
 	s.Must(err)
 	return found
 }

@@ -605,8 +605,7 @@ var All = []Trouble{
 		},
 		Repair: func(s *Service) {
 			s.Fix()
-			ctx := bridge.WithScope(s.Ctx, func(scope *bridge.Scope) { scope.FailedSteps = true })
-			s.must(s.RedriveAll(ctx, chronos.Query{Job: "order", Stage: chronos.StageFailed}))
+			s.must(bridge.CallsOf(s.Scheduler).RedriveAll(s.Ctx, chronos.Query{Job: "order", Stage: chronos.StageFailed}, true))
 		},
 	},
 	{

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
 )
 
@@ -78,7 +78,7 @@ func (c course) miss(one situation, isHealthy bool) string {
 // pagesAfter is the "for" of the alert ChronosFinding.
 const pagesAfter = 5 * minute
 
-func (s situation) isNamedBy(f bridge.Finding) bool {
+func (s situation) isNamedBy(f chronos.Finding) bool {
 	return s.job == "" || f.Subject.Job == s.job || strings.Contains(f.Text, "job "+s.job+" ")
 }
 
@@ -86,7 +86,7 @@ func (s situation) isNamedBy(f bridge.Finding) bool {
 type course struct {
 	minutes map[troubles.Urgency]int // by the color of the most urgent finding
 	pages   bool
-	last    []bridge.Finding
+	last    []chronos.Finding
 	traps   []string // the lines of the log that warn of one
 }
 
