@@ -63,7 +63,7 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 		switch {
 		case old.Job == nil:
 			return nil, noJob(job)
-		case old.State.PausedGroups == 0: // the feature level may not know the command
+		case old.State.PausedGroups == 0: // saves a log entry
 			return nil, nil
 		}
 		return &raftfsm.Command{Body: &raftfsm.Command_ResumeGroup{ResumeGroup: &raftfsm.ResumeGroup{Job: job, Group: group}}}, nil
