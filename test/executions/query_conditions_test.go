@@ -92,7 +92,7 @@ func TestConditionsOfAQuery(t *testing.T) {
 				t.Errorf("%+v lists %q and counts %d (%v), want %q", c.q, got, n, err, c.want)
 			}
 		}
-		for _, q := range []chronos.Query{{KeptSteps: true}, {Phase: chronos.PhaseRetrying}} {
+		for _, q := range []chronos.Query{{KeptSteps: true}, {Phase: chronos.PhaseRetrying}, {Stage: chronos.StageRetrying}} {
 			if groups, err := r.ErrorGroups(r.Ctx, q); err != nil || len(groups) != 1 || groups[0].Count != 1 {
 				t.Errorf("%+v has the errors %+v: %v", q, groups, err)
 			}
