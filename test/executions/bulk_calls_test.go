@@ -140,7 +140,7 @@ func TestRedriveAllEndsAndKeepsOrder(t *testing.T) {
 // The numbers and lists of jobs agree with the state of each job.
 func TestJobConditions(t *testing.T) {
 	t.Parallel()
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+	withAndWithoutIndex(t, func(r *rig.Node) {
 		r.MustHandleAs("bad", func(context.Context, chronos.Execution) error { return errors.New("down") })
 		var jobs []chronos.Job
 		for i := range 300 { // more than a page
@@ -150,7 +150,6 @@ func TestJobConditions(t *testing.T) {
 			chronos.Job{ID: "late", Handler: "absent", SucceedWithin: time.Second})
 		_, err := r.PutAll(r.Ctx, jobs)
 		r.Must(err)
-		r.Start()
 		for _, id := range []string{"bad", "gone", "late"} {
 			r.MustTrigger(id, chronos.TriggerRequest{})
 		}

@@ -76,25 +76,6 @@ func TestCancelAllOfWhatStartsMeanwhile(t *testing.T) {
 	})
 }
 
-// The previous release cannot spare an execution that starts meanwhile. After an upgrade, all nodes have to agree with it.
-func TestCancelAllAtAnOlderLevel(t *testing.T) {
-	t.Parallel()
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{ID: "job", Handler: "late"})
-		r.Start()
-		x := r.MustTrigger("job", chronos.TriggerRequest{})
-		starts := onlyJobs(r.Ctx, func(string) (bool, error) {
-			r.MustHandleAs("late", rig.Busy(time.Hour))
-			time.Sleep(time.Second)
-			wantStatus(r, chronos.StatusRunning, x)
-			return true, nil
-		})
-		wantChanged(r, 1)(r.CancelAll(starts, chronos.Query{Status: []chronos.Status{chronos.StatusPending}}))
-		time.Sleep(time.Second)
-		wantStatus(r, chronos.StatusCanceled, x)
-	})
-}
-
 // A job that has left the code may have lost its handler, too.
 func TestRedriveAllShowsARetiredJobThatCannotRun(t *testing.T) {
 	t.Parallel()

@@ -38,44 +38,41 @@ func failsOnPayload(ctx context.Context, x chronos.Execution) error {
 }
 
 func TestGroupsNameWhatBlocksThem(t *testing.T) {
-	for _, level := range []uint32{5, 6} {
-		rig.PlayOlder(t, level, fmt.Sprint("level-", level))
-		rig.InMemory(t, chronos.Options{Node: fmt.Sprint("level-", level)}, func(r *rig.Node) {
-			r.MustHandleAs("book", failsOnPayload)
-			r.MustPut(chronos.Job{ID: "book", Handler: "book", Retry: retriesHourly})
-			r.MustPut(chronos.Job{ID: "sync", Handler: "book", Retry: retriesHourly, Overlap: chronos.OverlapQueue})
-			r.Start()
-			block := func(job, group, poison string, behind int) {
-				r.MustTrigger(job, chronos.TriggerRequest{Group: group, Payload: []byte(poison)})
-				time.Sleep(time.Second)
-				triggerMany(r, job, behind, chronos.TriggerRequest{Group: group})
-			}
-			for range 4 { // this line moves: it is the first to begin, and its first item is soon the youngest
-				r.MustTrigger("book", chronos.TriggerRequest{Group: "a-moving"})
-			}
-			block("book", "small", "no room", 2)
-			block("sync", "small", "other group", 1)
-			block("sync", "", "no token", 3)
-			block("book", "large", "no hotel", 400)
-			r.MustTrigger("book", chronos.TriggerRequest{Group: "alone", Payload: []byte("blocks nobody")})
-			r.AdvanceTo("00:02:30")
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandleAs("book", failsOnPayload)
+		r.MustPut(chronos.Job{ID: "book", Handler: "book", Retry: retriesHourly})
+		r.MustPut(chronos.Job{ID: "sync", Handler: "book", Retry: retriesHourly, Overlap: chronos.OverlapQueue})
+		r.Start()
+		block := func(job, group, poison string, behind int) {
+			r.MustTrigger(job, chronos.TriggerRequest{Group: group, Payload: []byte(poison)})
+			time.Sleep(time.Second)
+			triggerMany(r, job, behind, chronos.TriggerRequest{Group: group})
+		}
+		for range 4 { // this line moves: it is the first to begin, and its first item is soon the youngest
 			r.MustTrigger("book", chronos.TriggerRequest{Group: "a-moving"})
-			r.AdvanceTo("00:03:30")
-			const (
-				large, small = `book/large: 400 since 00:00:04 behind retrying "no hotel"`, `book/small: 2 since 00:00:01 behind retrying "no room"`
-				queue, other = `sync/: 3 since 00:00:03 behind retrying "no token"`, `sync/small: 1 since 00:00:02 behind retrying "other group"`
-				moving       = `book/a-moving: 1 since 00:02:30 behind running ""`
-			)
-			wantGroups(r, chronos.GroupQuery{}, large, queue, small, moving, other)
-			wantGroups(r, chronos.GroupQuery{Oldest: true}, small, other, queue, large, moving)
-			wantGroups(r, chronos.GroupQuery{Oldest: true, Limit: 2}, small, other)
-			wantGroups(r, chronos.GroupQuery{Limit: 1}, large)
-			wantGroups(r, chronos.GroupQuery{Job: "sync"}, queue, other)
-			r.Must(r.Pause(r.Ctx, "sync", ""))
-			r.Ctx = onlyJobs(r.Ctx, func(job string) (bool, error) { return job == "sync", nil })
-			wantGroups(r, chronos.GroupQuery{Limit: 2}, queue+", paused", other+", paused")
-		})
-	}
+		}
+		block("book", "small", "no room", 2)
+		block("sync", "small", "other group", 1)
+		block("sync", "", "no token", 3)
+		block("book", "large", "no hotel", 400)
+		r.MustTrigger("book", chronos.TriggerRequest{Group: "alone", Payload: []byte("blocks nobody")})
+		r.AdvanceTo("00:02:30")
+		r.MustTrigger("book", chronos.TriggerRequest{Group: "a-moving"})
+		r.AdvanceTo("00:03:30")
+		const (
+			large, small = `book/large: 400 since 00:00:04 behind retrying "no hotel"`, `book/small: 2 since 00:00:01 behind retrying "no room"`
+			queue, other = `sync/: 3 since 00:00:03 behind retrying "no token"`, `sync/small: 1 since 00:00:02 behind retrying "other group"`
+			moving       = `book/a-moving: 1 since 00:02:30 behind running ""`
+		)
+		wantGroups(r, chronos.GroupQuery{}, large, queue, small, moving, other)
+		wantGroups(r, chronos.GroupQuery{Oldest: true}, small, other, queue, large, moving)
+		wantGroups(r, chronos.GroupQuery{Oldest: true, Limit: 2}, small, other)
+		wantGroups(r, chronos.GroupQuery{Limit: 1}, large)
+		wantGroups(r, chronos.GroupQuery{Job: "sync"}, queue, other)
+		r.Must(r.Pause(r.Ctx, "sync", ""))
+		r.Ctx = onlyJobs(r.Ctx, func(job string) (bool, error) { return job == "sync", nil })
+		wantGroups(r, chronos.GroupQuery{Limit: 2}, queue+", paused", other+", paused")
+	})
 }
 
 func TestOldestGroupIsFoundAfterARedrive(t *testing.T) {

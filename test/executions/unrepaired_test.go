@@ -13,6 +13,24 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
+// withAndWithoutIndex runs a test on a running node with the query index, and as in an old state that still lacks it.
+func withAndWithoutIndex(t *testing.T, test func(r *rig.Node)) {
+	t.Run("with the index", func(t *testing.T) {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.Start()
+			test(r)
+		})
+	})
+	t.Run("without", func(t *testing.T) {
+		removeIndexes := rig.Unindexed(t)
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.Start()
+			removeIndexes()
+			test(r)
+		})
+	})
+}
+
 // wantFailing checks that all calls agree on the failing jobs, given as "ID unrepaired".
 func wantFailing(r *rig.Node, want ...string) {
 	r.T.Helper()
@@ -35,7 +53,7 @@ func wantFailing(r *rig.Node, want ...string) {
 }
 
 func TestLaterSuccessRepairsNothing(t *testing.T) {
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+	withAndWithoutIndex(t, func(r *rig.Node) {
 		var down atomic.Bool
 		r.MustHandleAs("mail", func(context.Context, chronos.Execution) error {
 			if down.Load() {
@@ -49,7 +67,6 @@ func TestLaterSuccessRepairsNothing(t *testing.T) {
 			time.Sleep(time.Second)
 			return x
 		}
-		r.Start()
 		for _, id := range []string{"broken", "deleted", "expires", "fine", "recreated", "redriven"} {
 			r.MustPut(chronos.Job{ID: id, Handler: "mail"})
 			run(id, id != "fine")
@@ -76,7 +93,7 @@ func TestLaterSuccessRepairsNothing(t *testing.T) {
 }
 
 func TestStagesAndErrorGroups(t *testing.T) {
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+	withAndWithoutIndex(t, func(r *rig.Node) {
 		r.MustHandleAs("h", func(ctx context.Context, x chronos.Execution) error {
 			switch x.Job {
 			case "ok":
@@ -87,7 +104,6 @@ func TestStagesAndErrorGroups(t *testing.T) {
 			}
 			return fmt.Errorf("%s: %s", x.Key, x.Note)
 		})
-		r.Start()
 		for _, j := range []chronos.Job{
 			{ID: "ok"}, {ID: "runs"}, {ID: "slow", Timeout: time.Second}, {ID: "a"}, {ID: "b"},
 			{ID: "retries", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: true}},
