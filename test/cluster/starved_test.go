@@ -246,7 +246,12 @@ func TestLockThatIsGrantedAfterTheLeaseIsReleased(t *testing.T) {
 	withStarvable(t, func(t *testing.T, c *starvable) {
 		follower := c.Follower()
 		c.lags[follower].Store(int64(starvedLag))
-		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), 4*time.Second)
+		// The request arrives within its permit, and its answer after the lease. The longer lease needs two slow messages.
+		from, to := "addr-"+follower, "addr-"+c.Leader()
+		c.Net.DelayData(from, to, 2*time.Second)
+		time.AfterFunc(time.Millisecond, func() { c.Net.DelayData(from, to, 4*time.Second) })
+		time.AfterFunc(2*time.Second-time.Millisecond, func() { c.Net.DelayData(to, from, 2100*time.Millisecond) })
+		time.AfterFunc(2*time.Second+time.Millisecond, func() { c.Net.DelayData(to, from, 0) })
 		if _, err := c.Nodes[follower].TryLock(t.Context(), "l"); !errors.Is(err, chronos.ErrFenced) {
 			t.Errorf("TryLock without a lease: %v", err)
 		}
