@@ -56,17 +56,18 @@ func TestRetentionByAge(t *testing.T) {
 		if n := r.CountRecords("all"); n != 30 {
 			t.Errorf("the unlimited one has %d rows", n)
 		}
-		if n := r.CountRecords("once"); n != 0 {
-			t.Errorf("an idle job keeps %d rows", n)
+		if n := r.CountRecords("once"); n != 1 {
+			t.Errorf("an idle job keeps %d rows, want its newest success", n)
 		}
 		if _, err := r.Get(r.Ctx, "once"); err != nil {
 			t.Error("retention took the job itself")
 		}
-		if _, err := r.Execution(r.Ctx, x.ID); !errors.Is(err, chronos.ErrNotFound) {
-			t.Errorf("triggered: %v", err)
-		}
 		if y := r.MustTrigger("keyed", chronos.TriggerRequest{Key: "k"}); y.ID == x.ID {
-			t.Error("the key outlives its row")
+			t.Error("the key outlives the age limit")
+		}
+		r.AdvanceTo("05:20:00")
+		if _, err := r.Execution(r.Ctx, x.ID); !errors.Is(err, chronos.ErrNotFound) {
+			t.Errorf("after a newer success: %v", err)
 		}
 	})
 }
