@@ -40,7 +40,7 @@ var writeCalls = []writeCall{
 			return errOf(f.PutAll(ctx, []chronos.Job{f.newJob("new"), f.queueJob("job", 0)}))
 		},
 		refused: func(ctx context.Context, f *fixture) error {
-			return errOf(f.PutAll(ctx, []chronos.Job{f.newJob("new"), f.queueJob("job", 1)}))
+			return errOf(f.PutAll(ctx, []chronos.Job{f.queueJob("job", 1)}))
 		},
 	},
 	{name: "PutAll in several entries", call: func(ctx context.Context, f *fixture) error {

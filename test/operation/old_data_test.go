@@ -51,9 +51,10 @@ func TestOldDataIsRaisedOnAFullDisk(t *testing.T) {
 	upgrade, full := rig.StoreOldFormat(t, 8), rig.FullDisks(t)
 	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
+		r.Stop()
 		upgrade()
 		full.Store(new("one"))
-		r.StopFor(0)
+		r.Open()
 		wantLevel(t, r.Scheduler, raftfsm.Level9, "on a full disk")
 		full.Store(nil)
 		time.Sleep(10 * time.Second)
