@@ -59,13 +59,14 @@ func wantAgreement(t *testing.T, x chronos.Execution, heard []heardAttempt) {
 		t.Errorf("%s has not ended", rig.RecordText(x))
 	}
 	for i, a := range heard {
-		if want := i == len(heard)-1 && x.Stage == chronos.StageFailed; a.Final != want || a.Final && a.Err == nil {
+		endsInAWait := x.Reason == chronos.ReasonDeadline && (x.EndedAt.After(a.Ended) || a.Reason == chronos.ReasonShutdown) // only OnFailure hears of that
+		if want := i == len(heard)-1 && x.Stage == chronos.StageFailed && !endsInAWait; a.Final != want || a.Final && a.Err == nil {
 			t.Errorf("%s of %s: report %d of %d is %+v", rig.RecordText(x), x.Job, i+1, len(heard), a)
 		}
 	}
 }
 
-// Whatever handlers return, and whatever happens to them, Around hears of each final failure once.
+// Whatever handlers return, and whatever happens to them, Around hears once of each attempt that fails for good.
 func TestFinalAgreesWithTheLedger(t *testing.T) {
 	t.Parallel()
 	var p reporter
