@@ -274,7 +274,7 @@ func TestClusterForgotten(t *testing.T) {
 		if v := c.nodes["a"].HasVoteByMember(); len(v) != 3 || !v["c"] {
 			t.Errorf("members %v", v)
 		}
-		open := &Command{Body: &Command_Open{Open: &Open{Node: "c", Incarnation: 1}}}
+		open := &Command{Body: &Command_Open{Open: &Open{Node: "c", Features: Level, Incarnation: 1}}}
 		if _, err := c.nodes["c"].Propose(t.Context(), []*Command{open}); err != nil {
 			t.Fatal(err)
 		}
@@ -319,7 +319,7 @@ func TestClusterJoinAndRemove(t *testing.T) {
 		c.start("w")
 		for _, name := range []string{"d", "w"} {
 			n := c.nodes[name]
-			if _, err := n.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: name, Incarnation: 1, Addr: c.addrs[name]}}}}); err != nil {
+			if _, err := n.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: name, Features: Level, Incarnation: 1, Addr: c.addrs[name]}}}}); err != nil {
 				t.Fatal(err)
 			}
 		}

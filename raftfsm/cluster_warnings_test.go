@@ -89,8 +89,7 @@ func TestLeaderHandsOverOnlyToAMajority(t *testing.T) {
 	}
 }
 
-// An older release refuses the question for its outlook, and so does a node of another epoch. A frozen node never
-// answers it. All three count as reached.
+// A node of another epoch refuses the question for its outlook, and a frozen node never answers it. Both count as reached.
 func TestPeersWithoutAnOutlookAreReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
@@ -101,7 +100,7 @@ func TestPeersWithoutAnOutlookAreReached(t *testing.T) {
 		for name, peer := range map[string]struct {
 			epoch mesh.Epoch
 			serve map[mesh.Kind]func(string, net.Conn)
-		}{"older": {"", nil}, "recovered": {"1-x", listens}, "frozen": {"", listens}} {
+		}{"recovered": {"1-x", listens}, "frozen": {"", listens}} {
 			m := mesh.New(mesh.Config{
 				Cluster: "test", Node: "c", Listener: c.wires.Listen("addr-c"), Logger: slog.New(slog.DiscardHandler),
 				Epoch: func() (mesh.Epoch, bool) { return peer.epoch, true },

@@ -41,7 +41,7 @@ func TestBarrierOfEarlierTerm(t *testing.T) {
 func TestNoHoldAtTheFirstLevel(t *testing.T) {
 	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
 		leader := c.nodes[c.leader()]
-		open := &Open{Node: "a", Incarnation: 1, Capacity: 1}
+		open := &Open{Node: "a", Features: Level, Incarnation: 1, Capacity: 1}
 		if _, err := leader.Propose(t.Context(), []*Command{{Now: 1, Body: &Command_Open{Open: open}}}); err != nil {
 			t.Fatal(err)
 		}

@@ -52,24 +52,6 @@ func TestStoppingVoterIsNoBetterLeader(t *testing.T) {
 	})
 }
 
-// The release that knows only the first level dials what a member's address says.
-func TestAddressesStayNamesAtTheFirstLevel(t *testing.T) {
-	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
-		leader := c.leader()
-		for _, n := range c.nodes {
-			n.BeginStop(0)
-		}
-		time.Sleep(time.Second)
-		c.nodes[leader].Depart(5 * time.Second)
-		time.Sleep(time.Second)
-		for _, s := range c.nodes[c.leader()].configuration().Servers {
-			if string(s.Address) != string(s.ID) {
-				t.Errorf("%s has the address %q", s.ID, s.Address)
-			}
-		}
-	})
-}
-
 func TestLeaderDatesASeatAndWritesItOnce(t *testing.T) {
 	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
 		leader := c.nodes[c.leader()]

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -16,9 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
-	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
-	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -432,31 +429,6 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.recover("a")
 		c.wantOneCluster(5, "a", "b")
-	})
-}
-
-func TestRecoverWithASurvivorOfAnOlderRelease(t *testing.T) {
-	inCluster(t, "a b c d", inMemory, func(t *testing.T, c *trio) {
-		c.lose("b", "c", "d")
-		var isNew atomic.Bool
-		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
-			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-				for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
-					reply := link.Frame{Number: f.Number, Code: replyRefused, Body: []byte("unknown question")}
-					if f.Code == askStage && isNew.Load() {
-						reply.Code, reply.Body = replyStage, []byte{byte(stageNew)}
-					}
-					_, _ = conn.Write(reply.Encode())
-				}
-			}})
-		older.Start()
-		defer older.Close()
-		_, err := c.nodes["a"].PlanRecovery(t.Context())
-		wantRefusal(t, err, `node "b" has survived, and its release of Chronos cannot recover while it runs`)
-		isNew.Store(true)
-		if plan := c.plan("a"); plan.Lost["b"] != lostBecause[isEmpty] {
-			t.Errorf("%+v", plan)
-		}
 	})
 }
 

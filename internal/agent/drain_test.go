@@ -39,7 +39,7 @@ func TestLateAnnouncementCausesNoBusyLoop(t *testing.T) {
 		defer func() { _ = node.Close() }()
 		a.Open(node)
 		defer a.Stop()
-		open := &raftfsm.Open{Node: "node", Incarnation: a.Incarnation(), Capacity: 1, Handlers: []string{"h"}}
+		open := &raftfsm.Open{Node: "node", Incarnation: a.Incarnation(), Capacity: 1, Handlers: []string{"h"}, Features: node.Knows()}
 		mustCommit(t, a, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: open}})
 
 		a.cfg.Propose = func(_ context.Context, announcement *raftfsm.Command) (*raftfsm.Result, error) {

@@ -176,14 +176,3 @@ func TestLeaseShrinksOnlyWhenAnswersAreQuick(t *testing.T) {
 		}
 	})
 }
-
-// Older members would stop at a session with a lease.
-func TestLeaseDoesNotGrowBelowLevel7(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var wires pipenet.Network
-		l := newLease(&Agent{cfg: Config{Cluster: &Cluster{Lease: 5 * time.Second}}, node: openCluster(t, &wires, []string{"a"})})
-		if got := l.lengthFor(2 * time.Second); got != 0 {
-			t.Errorf("at level %d, it wants %v", l.a.node.Level(), got)
-		}
-	})
-}

@@ -148,6 +148,7 @@ func TestFoundersKeepTheWayBack(t *testing.T) {
 				f.Adjust = func(o *chronos.Options) {
 					ephemeral(o)
 					o.Backups = &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
+					o.Backups.ReadOnly = !c.restores // this build could not read back a backup of the next level
 				}
 				if c.restores {
 					f.Open("old")
