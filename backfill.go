@@ -3,11 +3,11 @@ package chronos
 import (
 	"cmp"
 	"context"
+	"crypto/sha1"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
@@ -39,8 +39,16 @@ func (req BackfillRequest) id(unique string) string {
 	return backfillID(req.Key)
 }
 
-// backfillID returns the ID of a backfill with a key.
-func backfillID(key string) string { return hexID(uuid.NewSHA1(uuid.Nil, []byte(key))) }
+// backfillID returns the ID of a backfill with a key: the key's UUID of version 5 in the nil namespace (RFC 9562,
+// section 5.5). Stored executions have it in their IDs, so with other bytes a repeated backfill would run again.
+func backfillID(key string) string {
+	namespace := uuid.Nil()
+	sum := sha1.Sum(append(namespace[:], key...))
+	id := uuid.UUID(sum[:])
+	id[6] = id[6]&0x0f | 0x50 // version
+	id[8] = id[8]&0x3f | 0x80 // variant
+	return hexID(id)
+}
 
 // These bound how many due times one Backfill may have. backfillMax equals the size of the overlap
 // buffer. With OverlapQueue, none wait there.
@@ -89,10 +97,7 @@ func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRe
 	if err != nil {
 		return out, err
 	}
-	unique, err := commit.CommandID() // identifies a backfill that has no Key
-	if err != nil {
-		return out, err
-	}
+	unique := commit.CommandID() // identifies a backfill that has no Key
 	if req.DryRun {
 		return s.planBackfill(id, req.id(s.uniqueID(unique)), dues)
 	}

@@ -13,8 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -80,7 +79,7 @@ func TestSleepHidesNoFailedRead(t *testing.T) {
 // Names of nodes and locks have the limit of a job's ID.
 var longestKeys = func() map[string]func(*store.Tx) error {
 	id, node, lock := strings.Repeat("j", maxID), strings.Repeat("n", maxID), strings.Repeat("l", maxID)
-	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, hexID(uuid.Max)), node)
+	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, hexID(uuid.Max())), node)
 	class := "handler:" + strings.Repeat("h", maxHandler) + strings.Repeat("l", maxLabels*(maxLabelKey+maxLabelValue+3))
 	waiting := store.WaitingEntry{Class: store.QueueName(class, id, exec), Rank: math.MaxInt64, Job: id, Exec: exec}
 	group := store.GroupID{Job: id, Name: strings.Repeat("g", maxKey), Node: node}

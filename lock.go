@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -120,7 +119,7 @@ type acquired struct {
 // granted, or there is no leader.
 func (s *Scheduler) acquireLock(name string) acquired {
 	incarnation := s.agent.Incarnation()
-	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
+	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewV4().String()}
 	ask := func() (commit.Outcome, error) {
 		cmd := &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}}
 		return s.commits.Call("").Commit(context.Background(), commit.Fixed(cmd))

@@ -6,14 +6,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"google.golang.org/protobuf/proto"
 	"iter"
 	"math"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
-	"google.golang.org/protobuf/proto"
+	"uuid"
 
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/bridge"
@@ -120,7 +119,7 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	}
 	req = completed[0]
 	o, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
-		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx))
+		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx)), nil
 	}})
 	if errors.Is(err, ErrConflict) {
 		err = cmp.Or(s.refuseRetired(id), err) // it names the owner, and what to do
@@ -164,11 +163,8 @@ func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
 const repeatMargin = time.Minute
 
 // triggerCommand makes the command that triggers a job.
-func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerRequest, now int64, trace *store.Trace) (*raftfsm.Command, error) {
-	unique, err := commit.CommandID()
-	if err != nil {
-		return nil, err
-	}
+func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerRequest, now int64, trace *store.Trace) *raftfsm.Command {
+	unique := commit.CommandID()
 	overlap, _ := storedValue(overlapNames, req.Overlap)
 	body := &raftfsm.Trigger{
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, s.uniqueID(unique)),
@@ -180,7 +176,7 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 	if age := c.Scope.RepeatAge; age > 0 && body.TemporaryKey {
 		body.RepeatsSince = max(1, now-int64(age)-int64(repeatMargin))
 	}
-	return &raftfsm.Command{Id: unique[:], Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
+	return &raftfsm.Command{Id: unique[:], Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}
 }
 
 // check refuses options that are too long or not valid.
@@ -400,7 +396,7 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 		Count: len(part),
 		Job:   func(int) string { return "" },
 		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-			return s.triggerCommand(c, job, part[i], now(), trace)
+			return s.triggerCommand(c, job, part[i], now(), trace), nil
 		},
 		Done: func(i int, o commit.Outcome) error {
 			answered[i] = true
@@ -523,9 +519,9 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 				}
 				if sent[i] == nil {
 					req := TriggerRequest{Overlap: overlapNames[def.Overlap], Note: "Run has started on " + r.s.options.Node}
-					sent[i], err = r.s.triggerCommand(c, ids[i], req, r.s.now().UnixNano(), nil)
+					sent[i] = r.s.triggerCommand(c, ids[i], req, r.s.now().UnixNano(), nil)
 				}
-				return sent[i], err
+				return sent[i], nil
 			},
 			Done: func(i int, o commit.Outcome) error {
 				if o.Cmd != nil {

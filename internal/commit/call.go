@@ -5,9 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
-
-	"github.com/google/uuid"
 
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -157,15 +154,10 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 		cmd.Now = c.log.Now().UnixNano()
 	}
 	cmd.Actor = cmp.Or(cmd.Actor, c.Actor)
-	if cmd.PartOf, err = c.notable(); err != nil {
-		return nil, err
-	}
+	cmd.PartOf = c.notable()
 	c.identifyByRequest(cmd)
 	if cmd.Id == nil && needsID(cmd, all.Count) {
-		id, err := CommandID()
-		if err != nil {
-			return nil, err
-		}
+		id := CommandID()
 		cmd.Id = id[:]
 		if cmd.GetMoveTrigger() != nil {
 			copy(cmd.Id, movePrefix)
@@ -233,32 +225,19 @@ func (c *Call) answer(all *Changes, i int, cmd *raftfsm.Command, res *raftfsm.Re
 	return all.Done(i, Outcome{cmd, res, errs.ResultError(res)})
 }
 
-// CommandID returns an ID for a call. If the same command is sent again, it gets the answer of
-// the first one.
-func CommandID() (uuid.UUID, error) {
-	id, err := uuid.NewV7()
-	if err != nil {
-		return id, fmt.Errorf("chronos: no randomness: %w", err)
-	}
-	return id, nil
-}
-
 // notable returns the notable change that the call's next command is a part of. It may be nil.
-func (c *Call) notable() (*store.Notable, error) {
+func (c *Call) notable() *store.Notable {
 	n := c.PartOf
 	if n == nil {
-		return nil, nil
+		return nil
 	}
 	if n.At == 0 {
-		unique, err := CommandID()
-		if err != nil {
-			return nil, err
-		}
+		unique := CommandID()
 		n.At = c.log.Now().UnixNano()
 		n.Index = c.log.Node().Store().Applied().GetIndex() + 1
 		n.Number = binary.BigEndian.Uint64(unique[8:])
 	}
-	return n, nil
+	return n
 }
 
 // MakeCurrent waits until this node has all acknowledged changes, if possible without a log entry. A call

@@ -211,10 +211,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
 	options := s.Options
-	sender, err := s.newLoader(options)
-	if err != nil {
-		return false, err
-	}
+	sender := s.newLoader(options)
 	sender.part.OnlyIfNew = true
 	if err := sender.send(ctx); errors.Is(err, errs.ErrConflict) {
 		return false, nil

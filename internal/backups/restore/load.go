@@ -32,9 +32,9 @@ type loader struct {
 }
 
 // newLoader returns the loader of a new restore.
-func (rs *Restorer) newLoader(options Options) (*loader, error) {
-	id, err := commit.CommandID()
-	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation(), CarryOn: options.CarryOn}}, err
+func (rs *Restorer) newLoader(options Options) *loader {
+	id := commit.CommandID()
+	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation(), CarryOn: options.CarryOn}}
 }
 
 // load copies a backup to all nodes, and drops its scratch store. After a failure, it removes the parts that were
@@ -134,10 +134,7 @@ func (l *loader) add(ctx context.Context, key, payload []byte) error {
 // send commits the backup records collected so far as one part of a restore, and begins the next part. It
 // retries while there is no leader. Parts are numbered, so one whose answer was lost is not applied twice.
 func (l *loader) send(ctx context.Context) error {
-	id, err := commit.CommandID()
-	if err != nil {
-		return err
-	}
+	id := commit.CommandID()
 	cmd := &raftfsm.Command{Id: id[:], Body: &raftfsm.Command_Load{Load: l.part}}
 	for try := 1; ; try++ {
 		res, err := l.restorer.Commits.Propose(ctx, cmd)

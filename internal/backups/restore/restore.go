@@ -45,10 +45,7 @@ func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) erro
 	if err := rs.requireEmpty(ctx); err != nil {
 		return err
 	}
-	sender, err := rs.newLoader(options)
-	if err != nil {
-		return err
-	}
+	sender := rs.newLoader(options)
 	backup, err := rs.prepareBackup(ctx, r, options)
 	if err != nil {
 		return err
