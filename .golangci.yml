@@ -180,6 +180,7 @@ linters:
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/internal/disk$
             - github.com/chronos-go/chronos/internal/base/logonce
+            - github.com/chronos-go/chronos/internal/base/sleep
             - github.com/chronos-go/chronos/internal/disk/duties
             - github.com/chronos-go/chronos/raftfsm/internal/command
             - github.com/chronos-go/chronos/raftfsm/internal/history
@@ -195,6 +196,7 @@ linters:
             - log/slog
             - sync/atomic
             - time
+            - github.com/chronos-go/chronos/internal/base/sleep
             - github.com/chronos-go/chronos/raftfsm/internal/space
             - github.com/chronos-go/chronos/raftfsm/internal/storage$
         link:
@@ -206,6 +208,7 @@ linters:
             - github.com/hashicorp/raft$
             - github.com/chronos-go/chronos/internal/base/aligned
             - github.com/chronos-go/chronos/internal/base/cpulag
+            - github.com/chronos-go/chronos/internal/base/sleep
             - github.com/chronos-go/chronos/raftfsm/internal/storage
             - github.com/chronos-go/chronos/raftfsm/mesh
             - github.com/chronos-go/chronos/store$

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -39,10 +40,8 @@ func (r *definingRun) noteDeclared() {
 
 // forgetUndefinedJobs waits as long as Run spares the jobs of late calls. Then it notes that the others have left the code.
 func (r *definingRun) forgetUndefinedJobs(ctx context.Context) {
-	select {
-	case <-time.After(lateGrace - time.Since(r.began)):
+	if sleep.For(ctx, lateGrace-time.Since(r.began)) == nil {
 		r.s.notes().StopAwaiting(scheduledIDs(r.s.defined.calls()))
-	case <-ctx.Done():
 	}
 }
 

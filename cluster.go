@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -539,9 +540,7 @@ func (s *Scheduler) awaitLease(ctx context.Context) {
 	defer cancel()
 	seemsSilent := func(m Member) bool { return m.Node == s.options.Node && (m.Held || m.Expired) }
 	for !s.agent.Alive() || slices.ContainsFunc(s.Status().Members, seemsSilent) {
-		select {
-		case <-time.After(commit.LeaderPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, commit.LeaderPause) != nil {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/commit/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -265,10 +266,7 @@ const lastCallsTime = 500 * time.Millisecond
 // name no sender: calls with another context, and all calls below feature level 7.
 func (s *Scheduler) awaitLastCalls(ctx context.Context, ranElsewhere bool) error {
 	if ranElsewhere && s.commits.Clustered {
-		select {
-		case <-time.After(lastCallsTime):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, lastCallsTime)
 	}
 	return s.commits.Sync(ctx)
 }

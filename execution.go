@@ -14,6 +14,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/base/payloadmem"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/commit/neverran"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -395,9 +396,7 @@ func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedE
 		if len(all) == 0 {
 			return
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if sleep.For(ctx, delay) != nil {
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/agent/steps"
 	"github.com/chronos-go/chronos/internal/agent/typedjson"
 	"github.com/chronos-go/chronos/internal/base/payloadmem"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -341,9 +342,7 @@ func (c *handlerCall) persist(ctx context.Context, waitsForRoom bool, write func
 		if !errors.Is(err, ErrNoLeader) && (!errors.Is(err, ErrDiskFull) || !waitsForRoom) {
 			return c.wrapIfRevoked(err)
 		}
-		select {
-		case <-time.After(commit.LeaderPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, commit.LeaderPause) != nil {
 			return c.wrapIfRevoked(err)
 		}
 	}
@@ -356,10 +355,7 @@ func (c *handlerCall) outliveAttemptBriefly(ctx context.Context) (context.Contex
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		if c.ctx.Err() != nil && !c.revoked() {
-			select {
-			case <-time.After(saveGrace):
-			case <-out.Done():
-			}
+			_ = sleep.For(out, saveGrace)
 		}
 		cancel()
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 	"uuid"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -126,9 +127,10 @@ func (s *Scheduler) acquireLock(name string) acquired {
 	}
 	o, err := ask()
 	mayBeGranted := errors.Is(err, ErrUncertain)
-	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !errors.Is(err, ErrNoLeader) && !s.closed(); wait = min(2*wait, time.Second) {
+	backoff := sleep.Backoff{First: 10 * time.Millisecond, Max: time.Second}
+	for errors.Is(err, ErrUncertain) && !errors.Is(err, ErrNoLeader) && !s.closed() {
 		select {
-		case <-time.After(wait): // back off: the cause, such as a full disk, may last
+		case <-time.After(backoff.Next()): // the cause, such as a full disk, may last
 		case <-s.node.Stopped():
 		}
 		// Repeating is safe: if this Holder ID already has the lock, the request succeeds again.

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -294,12 +295,7 @@ func (s *Scheduler) letImminentRunStart(ctx context.Context, id string, def *sto
 	if prepared <= 0 || !s.dueTimes.IsMove(id, def, old) {
 		return nil
 	}
-	select {
-	case <-time.After(prepared + time.Millisecond): // a timer and the clock can differ slightly
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return sleep.For(ctx, prepared+time.Millisecond) // a timer and the clock can differ slightly
 }
 
 // jobAfterPut returns the job as this Put left it. The Put is committed, so later changes to the

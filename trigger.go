@@ -15,6 +15,7 @@ import (
 	"uuid"
 
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -455,10 +456,8 @@ func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []comm
 func outlast(ctx context.Context, by time.Duration) (_ context.Context, stop func()) {
 	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stopWatching := context.AfterFunc(ctx, func() {
-		select {
-		case <-time.After(by):
+		if sleep.For(later, by) == nil {
 			cancel(context.Cause(ctx))
-		case <-later.Done():
 		}
 	})
 	return later, func() {

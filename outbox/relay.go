@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -84,7 +85,7 @@ func (l *lane) repeat(ctx context.Context, step func(context.Context) (time.Dura
 			pause = restFor
 		}
 		l.problems.noteStep(l, err)
-		sleep(ctx, pause)
+		_ = sleep.For(ctx, pause)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastDeletion)
 	defer cancel()
@@ -201,14 +202,4 @@ func (l *lane) deleteItems(ctx context.Context) (int64, error) {
 		l.undeleted = nil
 	}
 	return n, err
-}
-
-// sleep ends early with its context.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

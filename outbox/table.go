@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // A relay holds one page of rows at a time.
@@ -174,7 +176,7 @@ func (t *table) change(ctx context.Context, statement string, args []any, rows [
 		t.writing.Lock()
 		defer t.writing.Unlock()
 		began := time.Now()
-		defer func() { sleep(ctx, min(time.Since(began), pollEvery)) }()
+		defer func() { _ = sleep.For(ctx, min(time.Since(began), pollEvery)) }()
 	}
 	limited, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // Identity returns a text that distinguishes this cluster, or this single node, from all others. A cluster gets a
@@ -16,9 +18,7 @@ func (n *Node) AwaitIdentity(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for n.cfg.Cluster != nil && n.clusterIdentity() == "" {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 10*time.Millisecond) != nil {
 			return
 		}
 	}

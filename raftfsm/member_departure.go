@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
@@ -142,10 +143,7 @@ func (n *Node) waitForFollowers(ctx context.Context) {
 	if !n.leadership.hasLed() {
 		return
 	}
-	select {
-	case <-time.After(2*n.cfg.CommitTimeout + 2*departEvery): // Raft sends the next message within two CommitTimeouts
-	case <-ctx.Done():
-	}
+	_ = sleep.For(ctx, 2*n.cfg.CommitTimeout+2*departEvery) // Raft sends the next message within two CommitTimeouts
 }
 
 // CanHandOverVote reports whether the members that keep running will be a majority of the voters after all other
@@ -198,9 +196,7 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 				lastAnswer = time.Now()
 			}
 		}
-		select {
-		case <-time.After(departEvery):
-		case <-ctx.Done():
+		if sleep.For(ctx, departEvery) != nil {
 			return false
 		}
 	}

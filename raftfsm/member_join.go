@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
@@ -68,10 +69,8 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 			return nil, n.formationTimeoutError(err)
 		}
 		slow.check(n, time.Since(begun))
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-n.starting.Done():
-			return nil, n.starting.Err()
+		if err := sleep.For(n.starting, 50*time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/base/aligned"
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
@@ -159,13 +160,14 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 	var a *attempt
 	var mayBeRemoved bool
 	began := time.Now()
-	for wait := retryMin; ; wait = min(2*wait, retryMax) {
+	backoff := sleep.Backoff{First: retryMin, Max: retryMax}
+	for {
 		a = a.next(func() bool { return ctx.Err() == nil })
 		err := n.removeOnce(ctx, a, node)
 		mayBeRemoved = mayBeRemoved || errors.Is(err, raft.ErrLeadershipLost)
 		if errors.Is(err, ErrNoLeader) && time.Since(began) < n.cfg.LeaderTimeout {
 			select {
-			case <-time.After(wait):
+			case <-time.After(backoff.Next()):
 				continue
 			case <-ctx.Done():
 				err = errors.Join(err, ctx.Err())

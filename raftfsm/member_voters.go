@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/base/aligned"
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
@@ -130,19 +131,18 @@ func (n *Node) keepSeats() {
 	every := n.cfg.Cluster.lease() / checksPerLease
 	timer := time.NewTimer(0) // the start may not have announced the seat
 	defer timer.Stop()
-	retry := departEvery
+	backoff := sleep.Backoff{First: departEvery, Max: every}
 	for {
 		select {
 		case <-timer.C:
 		case <-n.seats.wake:
-			retry = departEvery
+			backoff.Reset()
 		case <-n.closing:
 			return
 		}
 		n.mesh.DropReplaced(storage.SinceOf(n.configuration()))
 		if !n.leaving.Load() && n.announceSeat() {
-			timer.Reset(retry) // no leader has granted it yet
-			retry = min(2*retry, every)
+			timer.Reset(backoff.Next()) // no leader has granted it yet
 		} else {
 			timer.Reset(aligned.Until(every))
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -294,7 +295,9 @@ func (p *proposer) commitBatches() {
 func (p *proposer) commit(batch []*request) {
 	leaderless := p.outage.current()
 	batch = leaderless.refuseOverdue(batch, p.leaderTimeout)
-	for delay := retryMin; ; delay = min(2*delay, retryMax) {
+	backoff := sleep.Backoff{First: retryMin, Max: retryMax}
+	for {
+		delay := backoff.Next() // it also grows with the tries that follow at once
 		batch = stillWanted(batch)
 		if len(batch) == 0 {
 			return

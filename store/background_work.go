@@ -8,6 +8,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -285,10 +286,7 @@ func (s *Store) confirmDamage(seen error) {
 	if s.ctx.Err() != nil && s.opts.OnCorrupt != nil {
 		s.opts.OnCorrupt(seen)
 	}
-	select {
-	case <-s.ctx.Done():
-	case <-time.After(time.Minute): // the same read may fail again and again
-	}
+	_ = sleep.For(s.ctx, time.Minute) // the same read may fail again and again
 }
 
 // noteDamage has the state verified if the error of a read says that it is damaged. It returns err.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
@@ -74,9 +75,7 @@ func (s *Store) waitForQuiet(g *generation, window time.Duration, deadline time.
 		return
 	}
 	for urgentWorkDueWithin(window) && time.Now().Before(deadline) && !g.othersWaitForFlush() {
-		select {
-		case <-time.After(yieldPause):
-		case <-s.ctx.Done():
+		if sleep.For(s.ctx, yieldPause) != nil {
 			return
 		}
 	}

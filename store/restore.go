@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/disk"
 )
 
@@ -174,10 +175,8 @@ func (s *Store) discard(g *generation) {
 func (s *Store) removeWhenPossible(g *generation) {
 	<-g.readersGone
 	for s.checkSpaceToClose(g) != nil {
-		select {
-		case <-s.ctx.Done():
+		if sleep.For(s.ctx, time.Second) != nil {
 			return // the next start removes the files
-		case <-time.After(time.Second):
 		}
 	}
 	s.remove(g)

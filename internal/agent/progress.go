@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -118,9 +119,7 @@ func (r *progressReports) run() {
 		case <-r.a.ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(progressEvery):
-		case <-r.a.ctx.Done():
+		if sleep.For(r.a.ctx, progressEvery) != nil {
 			return
 		}
 		r.commit()

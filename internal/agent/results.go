@@ -12,6 +12,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/base/fakeclock"
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -309,7 +310,8 @@ func (r *results) nextBatch() []*raftfsm.Command {
 // commit proposes a batch of results until it is committed. It waits longer after each failure, up
 // to a second. It returns false when the scheduler closes.
 func (r *results) commit(batch []*raftfsm.Command) bool {
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	backoff := sleep.Backoff{First: 10 * time.Millisecond, Max: time.Second}
+	for {
 		results, err := r.a.node.Propose(r.a.ctx, batch)
 		if err == nil {
 			r.commitFailures.End(r.a.log, "chronos: results are committed again")
@@ -323,12 +325,10 @@ func (r *results) commit(batch []*raftfsm.Command) bool {
 			return false
 		}
 		r.commitFailures.Warn(r.a.log, "chronos: cannot commit results; retrying", "results", len(batch), "error", err)
-		select {
-		case <-r.a.ctx.Done():
+		if sleep.For(r.a.ctx, backoff.Next()) != nil {
 			return false
-		case <-time.After(wait):
-			r.stamp(batch)
 		}
+		r.stamp(batch)
 	}
 }
 

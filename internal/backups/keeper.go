@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -178,7 +179,7 @@ func (k *Keeper) awaitNextRound(ctx context.Context, wait time.Duration) (hurrie
 				continue
 			}
 		case <-k.hurry:
-			return sleep(ctx, hurryDelay) == nil
+			return sleep.For(ctx, hurryDelay) == nil
 		case <-next:
 		case <-k.wake:
 		case <-ctx.Done():

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -72,7 +73,7 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 	defer func() { k.Lock.noteNewest(k.Status().Newest) }()
 	applied := k.State.Applied()
 	err := k.writeLast(ctx, alone)
-	for k.isWorthAnotherTry(err, alone) && sleep(ctx, lastPause) == nil {
+	for k.isWorthAnotherTry(err, alone) && sleep.For(ctx, lastPause) == nil {
 		earlier := err
 		err = k.writeLast(ctx, alone)
 		if err != nil && ctx.Err() != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -261,7 +262,7 @@ func TestStopWaitsForAnUploadThatMoves(t *testing.T) {
 		cfg := s.Config
 		cfg.Write = func(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
 			for range 18 {
-				if _, err := w.Write(nil); err != nil || sleep(ctx, time.Second) != nil {
+				if _, err := w.Write(nil); err != nil || sleep.For(ctx, time.Second) != nil {
 					return errBoom
 				}
 			}

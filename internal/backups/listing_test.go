@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // hookedLists is a store that calls after at the end of each listing, when it has read the names.
@@ -28,7 +30,7 @@ func (h hookedLists) List(ctx context.Context) ([]string, error) {
 func TestStartGivesUpAListingThatNeverEnds(t *testing.T) {
 	withLocks(t, func(s *site) {
 		l := s.newLock("new/a")
-		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, day) }}
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep.For(ctx, day) }}
 		if _, took, err := s.awaitWith(l, time.Minute); !errors.Is(err, errListingTooLong) || took != listingLimit {
 			t.Errorf("after %v: %v", took, err)
 		}
@@ -67,7 +69,7 @@ func TestLockIsNotCertainAroundAnOutage(t *testing.T) {
 	const listingTakes = 30 * time.Second
 	withLocks(t, func(s *site) {
 		l := s.newLock("old/a")
-		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, listingTakes) }}
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep.For(ctx, listingTakes) }}
 		l.Hold()
 		wantAfter := func(d time.Duration, when string, want bool) {
 			time.Sleep(d)
@@ -103,7 +105,7 @@ func TestLockIsNotCertainAfterAStalledListing(t *testing.T) {
 	withLocks(t, func(s *site) {
 		var takes atomic.Int64
 		l := s.newLock("old/a")
-		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, time.Duration(takes.Load())) }}
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep.For(ctx, time.Duration(takes.Load())) }}
 		l.Hold()
 		time.Sleep(time.Second)
 		takes.Store(int64(45 * time.Second))
@@ -126,7 +128,7 @@ func TestLongListingOutlastsTheRefusalOfASecondRequest(t *testing.T) {
 				return errBoom
 			}
 			defer listing.Unlock()
-			return sleep(ctx, 21*time.Second)
+			return sleep.For(ctx, 21*time.Second)
 		}}
 		if _, err := Choose(s.t.Context(), oneAtATime); err != nil {
 			t.Error(err)

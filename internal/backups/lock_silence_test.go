@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // A shortStart is a process that gives up its wait for the lock after a limit.
@@ -31,14 +33,14 @@ func (c shortStart) try(s *site, n int) *Lock {
 		n = 0
 	}
 	l := s.newLock(fmt.Sprintf("new%d/a", n))
-	l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, c.listing) }}
+	l.Store = hookedLists{s, func(ctx context.Context) error { return sleep.For(ctx, c.listing) }}
 	w := l.Wait(time.Minute)
 	for {
 		taken, err := w.Try(ctx)
-		if taken && sleep(ctx, c.restore) == nil {
+		if taken && sleep.For(ctx, c.restore) == nil {
 			return l
 		}
-		if taken || err != nil || sleep(ctx, 100*time.Millisecond) != nil {
+		if taken || err != nil || sleep.For(ctx, 100*time.Millisecond) != nil {
 			break
 		}
 	}
@@ -136,7 +138,7 @@ func TestPauseBetweenStartsIsNoSilence(t *testing.T) {
 		old := s.newLock("old/a")
 		old.Store = hookedLists{s, func(ctx context.Context) error {
 			if hangs.Load() {
-				return sleep(ctx, day)
+				return sleep.For(ctx, day)
 			}
 			return nil
 		}}

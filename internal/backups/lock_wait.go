@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // ErrLocked means that another scheduler holds the lock on the store.
@@ -91,7 +93,7 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	pause := lockPoll/2 + rand.N(lockPoll)
 	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last probe
-	if err := sleep(ctx, min(pause, w.timeLeft())); err != nil {
+	if err := sleep.For(ctx, min(pause, w.timeLeft())); err != nil {
 		return false, fmt.Errorf("another scheduler holds the lock on the store; if it has crashed, the next start continues this wait: %w", err)
 	}
 	return false, nil

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"math"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // A storeError is a failure of a call of the store.
@@ -25,7 +27,8 @@ const (
 // that, because unlike a Keeper it has no next round.
 func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	var giveUp time.Time
-	for pause := retryFirst; ; pause *= 2 {
+	backoff := sleep.Backoff{First: retryFirst, Max: retryLimit}
+	for {
 		err := try()
 		if ctx.Err() != nil || !isTransient(err) {
 			return err
@@ -35,7 +38,7 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 			log.Warn("chronos: the store of backups fails; trying again", "error", err, "duration", retryLimit,
 				"advice", "check the backup store, and start no deployment until it works")
 		}
-		if left := time.Until(giveUp); left <= 0 || sleep(ctx, min(pause, left)) != nil {
+		if left := time.Until(giveUp); left <= 0 || sleep.For(ctx, min(backoff.Next(), left)) != nil {
 			return err
 		}
 	}
@@ -53,14 +56,4 @@ func timeLeft(ctx context.Context) time.Duration {
 		return time.Until(deadline)
 	}
 	return math.MaxInt64
-}
-
-// sleep waits for a time, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

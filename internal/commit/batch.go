@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -94,10 +95,9 @@ const askAgainMax = 250 * time.Millisecond
 // awaitNodes proposes the commands that wait for a node again, together and in order, until none is left. They keep
 // their IDs, by which a copy of their request finds the answers.
 func (b *batch) awaitNodes(ctx context.Context) {
-	for delay := time.Millisecond; b.err == nil && slices.ContainsFunc(b.results, waitsForNode); delay = min(2*delay, askAgainMax) {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+	backoff := sleep.Backoff{First: time.Millisecond, Max: askAgainMax}
+	for b.err == nil && slices.ContainsFunc(b.results, waitsForNode) {
+		if sleep.For(ctx, backoff.Next()) != nil {
 			b.err = ctx.Err()
 			return
 		}

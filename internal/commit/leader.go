@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/errs"
 )
 
@@ -24,9 +25,7 @@ func RetryWhileLeaderless(ctx context.Context, do func() error) error {
 		default:
 			return err
 		}
-		select {
-		case <-time.After(LeaderPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, LeaderPause) != nil {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

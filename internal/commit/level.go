@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -169,10 +170,7 @@ func (l *Log) AwaitMembers(ctx context.Context, n Need) error {
 		if !errors.Is(err, errs.ErrInvalid) || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, 20*time.Millisecond)
 		if err := l.Begin(ctx); err != nil {
 			return err
 		}

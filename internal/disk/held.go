@@ -3,6 +3,8 @@ package disk
 import (
 	"os"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // On Windows, a file cannot be renamed or removed while another program holds it open, as virus
@@ -35,12 +37,13 @@ func WhileHeld(operation func() error) error { return retryWhile(IsHeld, operati
 // the last result.
 func retryWhile(temporary func(error) bool, operation func() error) error {
 	start := time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, heldMaxPause) {
+	backoff := sleep.Backoff{First: time.Millisecond, Max: heldMaxPause}
+	for {
 		err := operation()
 		left := heldPatience - time.Since(start)
 		if err == nil || !temporary(err) || left <= 0 {
 			return err
 		}
-		time.Sleep(min(pause, left))
+		time.Sleep(min(backoff.Next(), left))
 	}
 }

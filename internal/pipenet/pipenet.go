@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // Network connects addresses. The zero value is ready.
@@ -111,12 +113,7 @@ func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 		case mended == nil && roundTrip == 0:
 			return nil
 		case mended == nil:
-			select {
-			case <-time.After(roundTrip):
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+			return sleep.For(ctx, roundTrip)
 		}
 		select {
 		case <-mended:

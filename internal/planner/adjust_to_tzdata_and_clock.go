@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -156,7 +157,7 @@ func (p *Planner) correctInBatches(ctx context.Context, setBack *clockSetBack) (
 		if from == "" {
 			return moved, again, nil
 		}
-		if !sleep(ctx, time.Millisecond) { // leaves time to start the jobs that are due
+		if sleep.For(ctx, time.Millisecond) != nil { // leaves time to start the jobs that are due
 			return 0, false, ctx.Err()
 		}
 	}

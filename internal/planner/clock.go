@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/aligned"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -187,7 +188,7 @@ func (c *clock) waitForChange(ctx context.Context, timeout time.Duration) bool {
 	case <-timer.C:
 		return true
 	case <-c.changed:
-		return sleep(ctx, time.Second) // so that a burst of changes counts as one
+		return sleep.For(ctx, time.Second) == nil // so that a burst of changes counts as one
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -80,7 +81,7 @@ func (p *Planner) freeSlots(ctx context.Context) {
 			return
 		case <-p.slots.changed:
 		}
-		if !sleep(ctx, slotCheckDelay) {
+		if sleep.For(ctx, slotCheckDelay) != nil {
 			return
 		}
 		all, jobs := p.slots.take()

@@ -10,6 +10,7 @@ import (
 	"github.com/chronos-go/chronos/internal/base/aligned"
 	"github.com/chronos-go/chronos/internal/base/fakeclock"
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -167,7 +168,7 @@ func (p *Planner) Run(ctx context.Context) {
 		p.attend(func() { err = p.pass(ctx) })
 		if err != nil && ctx.Err() == nil {
 			p.logRetry(err)
-			if !sleep(ctx, retryDelay) {
+			if sleep.For(ctx, retryDelay) != nil {
 				return
 			}
 		}
@@ -181,18 +182,6 @@ func (p *Planner) Run(ctx context.Context) {
 // logRetry logs that planning has failed and is tried again.
 func (p *Planner) logRetry(err error) {
 	p.cfg.Logger.Log(context.Background(), raftfsm.RetryLevel(err), "chronos: planning is held up and will be tried again", "error", err)
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }
 
 // idleTime returns how long the planner can sleep until it has to act. The sleep is limited, so that

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -114,7 +115,7 @@ func (j *janitor) run(ctx context.Context, last lastRun) {
 		report(j.catchUp(ctx, last))
 	}
 	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *duties.Notes) { n.ShortRuns = 0 }) })
-	for sleep(ctx, every) {
+	for sleep.For(ctx, every) == nil {
 		report(j.prune(ctx))
 		report(j.removeOldEvents(ctx))
 		if ctx.Err() == nil {
@@ -172,7 +173,7 @@ func (j *janitor) prune(ctx context.Context) error {
 // giveWay waits while the planner is behind, so that retention does not slow down a crowd. Call it before reading
 // the state, because a Prune carries limits that an edit can outdate.
 func (j *janitor) giveWay(ctx context.Context) {
-	for j.patience > 0 && j.behind() > 0 && sleep(ctx, giveWayStep) {
+	for j.patience > 0 && j.behind() > 0 && sleep.For(ctx, giveWayStep) == nil {
 		j.patience -= giveWayStep
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/logonce"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // Config describes a node, and how it reaches the others.
@@ -110,10 +111,11 @@ func (m *Mesh) Start() { m.tasks.Go(m.accept) }
 
 // accept accepts connections until the mesh closes. After an error it waits and tries again.
 func (m *Mesh) accept() {
-	for wait := 5 * time.Millisecond; ; {
+	backoff := sleep.Backoff{First: 5 * time.Millisecond, Max: time.Second}
+	for {
 		conn, err := m.cfg.Listener.Accept()
 		if err == nil {
-			wait = 5 * time.Millisecond
+			backoff.Reset()
 			m.acceptFails.End(m.cfg.Logger, "chronos: cluster port accepts connections again")
 			m.serveNew(m.secure(conn, tls.Server))
 			continue
@@ -123,8 +125,7 @@ func (m *Mesh) accept() {
 		}
 		m.acceptFails.Warn(m.cfg.Logger, "chronos: cluster port cannot accept connections; retrying", "error", err)
 		select { // out of file descriptors, for example
-		case <-time.After(wait):
-			wait = min(2*wait, time.Second)
+		case <-time.After(backoff.Next()):
 		case <-m.closing:
 			return
 		}

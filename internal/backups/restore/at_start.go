@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
@@ -72,10 +73,8 @@ func (s starter) run(ctx context.Context) error {
 			announced = true
 			s.Logger.Info("chronos: waiting while another node restores a backup", "node", other.Node)
 		}
-		select {
-		case <-time.After(restorePoll):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, restorePoll); err != nil {
+			return err
 		}
 	}
 }

@@ -31,10 +31,10 @@ func TestChoiceOfOwnAddress(t *testing.T) {
 			a.cfg.Mesh.SetOwnAddr(c.advertise)
 			w.alias(c.found, a)
 			w.alias("both", a)
-			sleep(time.Second)
+			advance(time.Second)
 			for _, addr := range c.reached {
 				w.ask("a", question{From: nodeInfo{Node: "b", Process: "b"}, To: addr})
-				sleep(time.Second)
+				advance(time.Second)
 			}
 			if got := w.infoOf("a").Addr; got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -54,7 +54,7 @@ func TestOnlyANodeWithAClusterGuessesItsAddress(t *testing.T) {
 			if asked := w.askedDuring(guessAfter - time.Millisecond); asked["guess"] > 0 {
 				t.Errorf("%s: it has not waited for Discover", stage)
 			}
-			sleep(2 * time.Second)
+			advance(2 * time.Second)
 			if w.infoOf("a").Addr != want {
 				t.Errorf("%s: got %q, want %q", stage, w.infoOf("a").Addr, want)
 			}
@@ -71,7 +71,7 @@ func TestRouteAroundAnAddressThatDoesNotWork(t *testing.T) {
 		a.SetStage(Member)
 		want := func(when, node, addr, want string) {
 			t.Helper()
-			sleep(2*slowInterval + askTimeout)
+			advance(2*slowInterval + askTimeout)
 			if a.Route(node, addr) != want {
 				t.Errorf("%s: got %q, want %q", when, a.Route(node, addr), want)
 			}
@@ -90,7 +90,7 @@ func TestAdvertisedAddressOfAnotherNodeEndsTheWait(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.startAll("a", "b")
 		c := w.start("c", func(cfg *Config) { cfg.Advertise = "b" })
-		sleep(time.Second)
+		advance(time.Second)
 		if wrong := (*AdvertiseError)(nil); c.outcome() == "" || !errors.As(c.err, &wrong) || *wrong != (AdvertiseError{"b", "b"}) {
 			t.Errorf("it %q, with %v", c.outcome(), c.err)
 		}

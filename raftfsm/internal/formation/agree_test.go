@@ -231,7 +231,7 @@ func TestHowManyNodesForm(t *testing.T) {
 			for i, replicas := range c.replicas {
 				w.start(string(rune('a'+i)), func(cfg *Config) { cfg.Replicas = replicas })
 			}
-			sleep(10 * time.Second)
+			advance(10 * time.Second)
 			if (w.node("a").outcome() != "") != c.forms {
 				t.Errorf("nodes with the replicas %v: %q", c.replicas, w.node("a").outcome())
 			}
@@ -246,7 +246,7 @@ func TestMoreNodesThanReplicas(t *testing.T) {
 			w.says(name, nodeInfo{Stage: Empty, Replicas: 3})
 		}
 		w.startAll("a", "b", "c")
-		sleep(10 * time.Second)
+		advance(10 * time.Second)
 		w.node("a").wantWaiting("3 of the 4 empty nodes")
 	})
 }
@@ -258,7 +258,7 @@ func TestPlanOfANewCluster(t *testing.T) {
 		for name, level := range map[string]uint32{"a": 7, "b": 7, "c": 7, "d": 6, "e": 7} {
 			w.start(name, func(cfg *Config) { cfg.Replicas, cfg.Level, cfg.Traits = 9, level, storage.Traits(name) })
 		}
-		sleep(5 * time.Second)
+		advance(5 * time.Second)
 		a := w.node("a")
 		for _, name := range []string{"a", "b", "c", "d", "e"} {
 			n, stage, want := w.node(name), Joining, "joins "+a.identity
@@ -321,7 +321,7 @@ func TestFoundersWithNewDirectories(t *testing.T) {
 				}
 				w.start(name, func(cfg *Config) { cfg.Dir = dir })
 			}
-			sleep(6 * time.Second)
+			advance(6 * time.Second)
 			for i, name := range []string{"a", "b", "c"} {
 				if got, _, _ := strings.Cut(w.node(name).outcome(), " with"); got != want[i] {
 					t.Errorf("%s lost their directories: %s %q, want %q", lost, name, got, want[i])
@@ -344,14 +344,14 @@ func TestFounderLearnsThatItsPlanIsAgreed(t *testing.T) {
 	} {
 		inWorld(t, func(w *world) {
 			a := w.start("a")
-			sleep(4 * time.Second)
+			advance(4 * time.Second)
 			directory := w.ask("a", question{Prepare: &ballot{Round: 1}}).Promises.Directory
 			plan := Plan{Identity: "plan", Founders: []Founder{{Node: "a", Directory: directory}}}
 			if !w.ask("a", question{Accept: &proposal{ballot{Round: 1}, plan}}).Granted {
 				t.Error("it does not accept")
 			}
 			w.says("x", other)
-			sleep(2 * time.Second)
+			advance(2 * time.Second)
 			if a.outcome() != want {
 				t.Errorf("next to %+v, it %q", other, a.outcome())
 			}
@@ -373,7 +373,7 @@ func TestProposerWaitsAfterAFailure(t *testing.T) {
 			w.says(name, nodeInfo{Stage: Empty, Replicas: 3, Willing: true}) // and grants nothing
 		}
 		a := w.start("a")
-		sleep(13 * time.Second)
+		advance(13 * time.Second)
 		if n := len(w.prepares) / 2; n < 5 || n > 21 {
 			t.Errorf("%d proposals in ten seconds", n)
 		}

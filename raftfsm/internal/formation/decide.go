@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
@@ -311,10 +312,7 @@ func (f *Finder) AwaitGrowth(ctx context.Context, timeout time.Duration) error {
 		case state != "":
 			// Keep answering for a moment, so that another growing node sees this one and refuses, too.
 			// Otherwise chance decides whose state is kept.
-			select {
-			case <-time.After(3 * fastInterval):
-			case <-ctx.Done():
-			}
+			_ = sleep.For(ctx, 3*fastInterval)
 			return fmt.Errorf("%w: %s", ErrOthersHaveState, state)
 		case reason == "":
 			return nil

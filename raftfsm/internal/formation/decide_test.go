@@ -72,17 +72,17 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 				w.startAll("a", "b", "c")
 				a := w.node("a")
 				if c.formsBy != never {
-					sleep(c.formsBy - 3*time.Second)
+					advance(c.formsBy - 3*time.Second)
 					if a.outcome() != "" {
 						w.t.Errorf("too early, it %s", a.outcome())
 					}
-					sleep(3 * time.Second)
+					advance(3 * time.Second)
 					if !strings.HasPrefix(a.outcome(), "founds") {
 						w.t.Errorf("it has founded no cluster: %q", a.outcome())
 					}
 					return
 				}
-				sleep(patient)
+				advance(patient)
 				a.wantWaiting(c.reason)
 				a.wantLogged("the same node name", c.clashes)
 			})
@@ -101,7 +101,7 @@ func TestNodeLooksBeforeItForms(t *testing.T) {
 			a := w.start("a", func(cfg *Config) {
 				cfg.Replicas, cfg.Discover = 1, func(context.Context) ([]string, error) { return answers() }
 			})
-			sleep(time.Minute)
+			advance(time.Minute)
 			a.wantWaiting(reason)
 		}
 		began := time.Now()
@@ -113,11 +113,11 @@ func TestNodeLooksBeforeItForms(t *testing.T) {
 				return []string{"a"}, nil
 			}
 		})
-		sleep(12 * time.Second)
+		advance(12 * time.Second)
 		if a.outcome() != "" {
 			t.Errorf("two seconds after it has found itself, it %s", a.outcome())
 		}
-		sleep(2 * time.Second)
+		advance(2 * time.Second)
 		if a.outcome() == "" {
 			t.Error("it forms no cluster")
 		}
@@ -128,14 +128,14 @@ func TestNodeLooksBeforeItForms(t *testing.T) {
 func TestQuestionOfAMemberDelaysAFormation(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start("a")
-		sleep(4 * time.Second)
+		advance(4 * time.Second)
 		for _, c := range []struct {
 			from    Stage
 			after   time.Duration
 			willing bool
 		}{{Empty, 0, true}, {Member, 0, false}, {Joining, memoryTime - time.Second, false}, {Member, memoryTime + time.Second, true}} {
 			w.ask("a", question{From: nodeInfo{Node: "x", Stage: c.from}})
-			sleep(c.after)
+			advance(c.after)
 			if w.infoOf("a").Willing != c.willing {
 				t.Errorf("%+v: it says the opposite", c)
 			}
@@ -148,11 +148,11 @@ func TestSilenceTimeoutBeginsAgainAfterAnAnswer(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.fails("x", errSilent)
 		w.start("a")
-		sleep(29 * time.Second)
+		advance(29 * time.Second)
 		w.says("x", nodeInfo{Stage: Empty})
-		sleep(2 * time.Second)
+		advance(2 * time.Second)
 		w.fails("x", errSilent)
-		sleep(28 * time.Second)
+		advance(28 * time.Second)
 		if w.infoOf("a").Willing {
 			t.Error("it has not waited")
 		}
@@ -162,7 +162,7 @@ func TestSilenceTimeoutBeginsAgainAfterAnAnswer(t *testing.T) {
 func TestErrorNamesTheSilentAddresses(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.start("a", discovers("z", "x", "y", "w", "a"))
-		sleep(time.Second)
+		advance(time.Second)
 		a.wantWaiting("the old cluster may be at w (silent), x (silent), y (silent), z (silent); each new address has 30s to answer")
 	})
 }
@@ -173,13 +173,13 @@ func TestSilentAddressThatIsNotDiscovered(t *testing.T) {
 		w.says("x", nodeInfo{Stage: Empty, Knows: []string{"rumor", "gone"}})
 		w.fails("gone", errSilent)
 		w.start("a")
-		sleep(time.Second)
+		advance(time.Second)
 		w.unlist("gone")
-		sleep(memoryTime - time.Second)
+		advance(memoryTime - time.Second)
 		if w.infoOf("a").Willing {
 			t.Error("one answer without the address was enough")
 		}
-		sleep(3 * time.Second)
+		advance(3 * time.Second)
 		if !w.infoOf("a").Willing {
 			t.Error("it still waits")
 		}
@@ -204,9 +204,9 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 			w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 			c.others(w)
 			a := w.start("a")
-			sleep(50 * time.Millisecond)
+			advance(50 * time.Millisecond)
 			early := a.outcome()
-			sleep(2 * time.Second)
+			advance(2 * time.Second)
 			if early+", "+a.outcome() != c.want {
 				t.Errorf("%s: %q and then %q, want %q", name, early, a.outcome(), c.want)
 			}
@@ -221,10 +221,10 @@ func TestNodeThatHasSeenAMemberNeverForms(t *testing.T) {
 		w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 		w.hangs("y") // so that it does not join at once
 		a := w.start("a", func(cfg *Config) { cfg.Replicas = 1 })
-		sleep(time.Millisecond)
+		advance(time.Millisecond)
 		w.fails("x", mesh.ErrCluster)
 		w.fails("y", mesh.ErrCluster)
-		sleep(10 * time.Second)
+		advance(10 * time.Second)
 		a.wantWaiting("this node can only join")
 	})
 }
@@ -262,7 +262,7 @@ func TestDescribe(t *testing.T) {
 		})
 		want := func(want string) {
 			t.Helper()
-			sleep(memoryTime + 2*time.Second)
+			advance(memoryTime + 2*time.Second)
 			if a.Describe() != want {
 				t.Errorf("\n got %s\nwant %s", a.Describe(), want)
 			}
@@ -280,7 +280,7 @@ func TestDescribe(t *testing.T) {
 		failure.Store(&errSilent)
 		want(found + "; Discover fails (silent)")
 		a.wantLogged("cannot discover", 0)
-		sleep(10 * time.Second)
+		advance(10 * time.Second)
 		a.wantLogged("cannot discover", 1)
 	})
 }

@@ -24,7 +24,7 @@ func TestNodesWithPartialAnswersForm(t *testing.T) {
 		for name, addrs := range map[string][]string{"a": nil, "b": {"a"}, "c": {"b"}, "d": {"c", "d"}} {
 			w.start(name, discovers(addrs...), func(cfg *Config) { cfg.Replicas = 7 }) // so that all four must agree
 		}
-		sleep(8 * time.Second)
+		advance(8 * time.Second)
 		for _, name := range []string{"a", "b", "c"} {
 			if got := w.node(name).outcome(); !strings.Contains(got, "with [a: b: c:]") || w.infoOf(name).Addr != name {
 				t.Errorf("%s %q, and says %+v", name, got, w.infoOf(name))
@@ -36,9 +36,9 @@ func TestNodesWithPartialAnswersForm(t *testing.T) {
 func TestNodeKeepsTheFirstOfItsAddresses(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.start("a", func(cfg *Config) { cfg.Replicas = 1 })
-		sleep(2 * time.Second)
+		advance(2 * time.Second)
 		w.serve("alias", func(_ context.Context, text []byte) ([]byte, error) { return a.Answer(text) })
-		sleep(time.Second + time.Second/2)
+		advance(time.Second + time.Second/2)
 		if w.infoOf("a").Addr != "a" || a.outcome() == "" {
 			t.Errorf("it %q, and says %+v", a.outcome(), w.infoOf("a"))
 		}
@@ -60,7 +60,7 @@ func TestWhomANodeAsks(t *testing.T) {
 		w.unlist("a")
 		want := func(when string, addrs map[string][2]int) {
 			t.Helper()
-			sleep(2*memoryTime + 2*slowInterval)
+			advance(2*memoryTime + 2*slowInterval)
 			asked := w.askedDuring(12 * time.Second)
 			for addr, within := range addrs {
 				if n := asked[addr]; n < within[0] || n > within[1] {
@@ -99,10 +99,10 @@ func TestNewAddressIsAskedAtOnce(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.says("x", nodeInfo{Stage: Empty})
 		w.run("a")
-		sleep(1100 * time.Millisecond)
+		advance(1100 * time.Millisecond)
 		w.locked(func() { clear(w.asked) })
 		w.ask("a", question{From: nodeInfo{Node: "new", Addr: "new"}})
-		sleep(0)
+		advance(0)
 		if fmt.Sprint(w.asked) != "map[new:1]" {
 			t.Errorf("it has asked %v", w.asked)
 		}
@@ -176,7 +176,7 @@ func TestMembersOfANodeThatLearnsItsIdentity(t *testing.T) {
 		identity.Store("")
 		w.says("x", nodeInfo{Stage: Member, Identity: "one"})
 		a := w.run("a", func(cfg *Config) { cfg.Identity = func() string { return identity.Load().(string) } })
-		sleep(time.Millisecond)
+		advance(time.Millisecond)
 		before := a.Members()
 		identity.Store("two")
 		if len(before) != 1 || len(a.Members()) != 0 {

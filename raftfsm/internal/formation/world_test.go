@@ -59,8 +59,8 @@ func inWorld(t *testing.T, test func(w *world)) {
 	})
 }
 
-// sleep lets time pass, and returns when all nodes wait.
-func sleep(d time.Duration) {
+// advance lets time pass, and returns when all nodes wait.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
@@ -182,7 +182,7 @@ func (w *world) proposers() string {
 // askedDuring returns how often each address is asked while some time passes.
 func (w *world) askedDuring(d time.Duration) (asked map[string]int) {
 	w.locked(func() { clear(w.asked) })
-	sleep(d)
+	advance(d)
 	w.locked(func() { asked = maps.Clone(w.asked) })
 	return asked
 }

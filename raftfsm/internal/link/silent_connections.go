@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/cpulag"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still takes
@@ -198,10 +199,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 // unreachable for unreachableMax. ctx ends at the connection's next sign of life.
 func (c *watchedConn) isDead(ctx context.Context) bool {
 	staysSilent := func() bool {
-		select {
-		case <-time.After(c.watch.Lag.Stretch(c.watch.timeout)):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, c.watch.Lag.Stretch(c.watch.timeout))
 		return ctx.Err() == nil
 	}
 	if c.check.ping != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
@@ -61,12 +62,10 @@ func (w *Rewriter) ShortenLog(ctx context.Context) error {
 // snapshotAgain takes a snapshot, even if the last is of the same entry. The name of a snapshot has its
 // millisecond, and must be new.
 func (w *Rewriter) snapshotAgain(ctx context.Context) error {
-	select {
-	case <-time.After(2 * time.Millisecond):
-		return w.node.Snapshot()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := sleep.For(ctx, 2*time.Millisecond); err != nil {
+		return err
 	}
+	return w.node.Snapshot()
 }
 
 // rewriteState moves the state to new files. The state machine waits only for the last step.

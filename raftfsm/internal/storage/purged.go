@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
@@ -55,9 +56,7 @@ func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 		if !errors.Is(err, errOldSnapshot) {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if sleep.For(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -66,15 +65,14 @@ func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 // AwaitOldStateGone waits until the files of a replaced state are removed, or until ctx ends. The store removes them in
 // the background, once their last reader, such as a backup, has left.
 func (d *Directory) AwaitOldStateGone(ctx context.Context) error {
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Minute) {
+	backoff := sleep.Backoff{First: 10 * time.Millisecond, Max: time.Minute}
+	for {
 		generations, err := disk.Generations(d.Path())
 		if err != nil || len(generations) <= 1 {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, backoff.Next()); err != nil {
+			return err
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/disk/duties"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 )
@@ -57,7 +58,7 @@ func (k *Keeper) isVerified() bool {
 // awaitVerified waits until the size of the state is known, and reports whether it is.
 func (k *Keeper) awaitVerified(ctx context.Context) bool {
 	for !k.isVerified() {
-		if k.node.Err() != nil || !sleep(ctx, measureWaitingEvery) {
+		if k.node.Err() != nil || sleep.For(ctx, measureWaitingEvery) != nil {
 			return false
 		}
 	}
