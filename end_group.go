@@ -51,7 +51,7 @@ func (j *TypedJob[T]) EndGroup(ctx context.Context, group string) error {
 	})
 }
 
-// A groupEnding is one call of EndGroup. It has no command of its own, so it also works beside members of older releases.
+// A groupEnding is one call of EndGroup. It has no command of its own.
 type groupEnding struct {
 	*commit.Call
 	s *Scheduler

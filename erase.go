@@ -127,7 +127,7 @@ type erasure struct {
 	removed int    // executions
 	caller  string // the execution that erases its own group. It goes last, so that its retry can finish the work
 
-	attempted map[string]bool // IDs of executions; followers' copies from before feature level 6 name no group
+	attempted map[string]bool // IDs of executions; followers' copies in formats 1 to 5 name no group
 	paused    map[string]bool // the jobs in which the group needs no further pause
 }
 
@@ -263,7 +263,7 @@ func (e *erasure) list(ctx context.Context, q Query) (erasureList, error) {
 const lastCallsTime = 500 * time.Millisecond
 
 // awaitLastCalls waits for the calls that stopped handlers have under way. The state machine cannot refuse those that
-// name no sender: calls with another context, and all calls below feature level 7.
+// name no sender, because they have another context than the handler's.
 func (s *Scheduler) awaitLastCalls(ctx context.Context, ranElsewhere bool) error {
 	if ranElsewhere && s.commits.Clustered {
 		_ = sleep.For(ctx, lastCallsTime)

@@ -555,8 +555,8 @@ func (ro *rollout) revisionRecord(owner string) (noted *store.Held, err error) {
 	return noted, err
 }
 
-// announceRevision takes the lock that shows other nodes the revision of this node, so that older releases do
-// not overwrite its jobs.
+// announceRevision takes the lock that shows other nodes the revision of this node, so that nodes with a lower
+// revision do not overwrite its jobs.
 func (d *rememberedDeclaration) announceRevision(ctx context.Context) error {
 	if d.revisionLock != nil && d.revisionLock.ctx.Err() == nil { // it still has the lock
 		return nil

@@ -86,8 +86,7 @@ type TriggerRequest struct {
 	// Payload replaces the job's payload if it is not nil. At most 1,000,000 bytes. If it is nil and the Group has a
 	// schedule, the item gets a copy of that schedule's payload.
 	//
-	// For more than 256 KiB, every node of a cluster needs a release that takes them. A full disk may refuse such an
-	// item despite Job.RunOnFullDisk.
+	// A full disk may refuse an item of more than 256 KiB despite Job.RunOnFullDisk.
 	Payload []byte
 	// Overlap replaces Job.TriggerOverlap for this item. Without a Group,
 	// it also applies if the job has Parallel.

@@ -100,7 +100,7 @@ type (
 	// CheckRate looks again at the queue of a concurrency key, because its rate may allow another
 	// attempt by now.
 	CheckRate = command.CheckRate
-	// IndexFailures adds the next executions of an older state to the index of failures.
+	// IndexFailures adds the next executions to an incomplete query index, or in format 4 to the index of failures.
 	IndexFailures = command.IndexFailures
 	// PruneEvents removes old events, in bounded steps.
 	PruneEvents = command.PruneEvents

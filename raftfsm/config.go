@@ -72,16 +72,15 @@ type Config struct {
 	// CloseTimeout bounds Close. Default 10 s.
 	CloseTimeout time.Duration
 	// SnapshotThreshold is how many new log entries make a snapshot due. By default, a snapshot is due after 8192
-	// entries that together have two thirds of the last snapshot's size. Below feature level 6, it is also due after
-	// 250,000 entries of any size.
+	// entries that together have two thirds of the last snapshot's size.
 	SnapshotThreshold uint64
 	// SnapshotInterval is how often the node checks SnapshotThreshold, and how long it waits after a
 	// snapshot has failed. Default 2 minutes.
 	SnapshotInterval time.Duration
 	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. The limit grows by
 	// SnapshotBytes with each million records of the state, up to eight times the value. raft.db grows with the
-	// entries between snapshots. Default: two thirds of the last snapshot, at least 64 MiB, and
-	// below feature level 6 at most 512 MiB. Only the two thirds count entries by their compressed size.
+	// entries between snapshots. Default: two thirds of the last snapshot, at least 64 MiB. Only the two thirds count
+	// entries by their compressed size.
 	SnapshotBytes int64
 
 	// CommitTimeout is how soon a leader without new entries repeats to its followers how far the log is committed.

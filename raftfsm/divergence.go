@@ -35,7 +35,7 @@ type checksumAtEntry = Mark
 func (srv *rpcServer) compareChecksums(from string, theirs []*checksumAtEntry) {
 	n := srv.node
 	if len(theirs) == 0 {
-		return // below feature level 2, nodes send none
+		return // the list comes from the network, so it may be empty
 	}
 	n.members.setApplied(from, theirs[0].Index)
 	inSync, differing := n.fsm.checksums.compare(theirs)

@@ -35,7 +35,7 @@ type leaderReading struct {
 	leader  raft.ServerID
 	shows   leaderTime
 	arrived time.Time
-	isOlder bool // the leader runs a release without permits, and has not told its time
+	isOlder bool // the leader runs the previous release, which knows no permits and does not tell its time
 }
 
 // earliestAt returns the least that the leader's stopwatch shows at a time of this node.

@@ -9,8 +9,7 @@ import (
 )
 
 // packedFormat is the first format, and so the first feature level, whose backups are packed. Such a backup has
-// packed frames, and omits the records that a restore neither loads nor reads. Older releases refuse it because
-// of the format in the snapshot's head, before they meet a frame that they do not know.
+// packed frames, and omits the records that a restore neither loads nor reads.
 const packedFormat = 6
 
 // isOmitted reports whether a packed backup leaves a record out. These kinds are a third of a state with many triggers.

@@ -13,7 +13,7 @@ import (
 // files, and Badger gets pointers to them. Only Badger has pointers: commits in memory, redo files, snapshots and
 // the digest have the values. So each node decides by itself where a value is.
 
-// valueFilesFormat is the first format with value files. Earlier releases cannot follow pointers.
+// valueFilesFormat is the first format with value files. Formats 1 to 6 keep each value in its record.
 const valueFilesFormat = 7
 
 // usesValueFiles reports whether a state at this position in the log puts its large values in value files.

@@ -12,8 +12,8 @@ import (
 // and Go's collector then allows as much garbage again.
 const crowdedLevelZero = 4
 
-// openUncrowded opens Badger. It empties level 0 first if the compactors would find too many tables there. Earlier releases
-// leave that many, and so does a Badger without compactors.
+// openUncrowded opens Badger. It empties level 0 first if the compactors would find too many tables there. A state of
+// formats 1 to 9 may have that many, and a Badger without compactors leaves them, too.
 func openUncrowded(b badger.Options) (*badger.DB, error) {
 	if !b.InMemory && b.NumCompactors > 0 && badgerfile.LevelZeroTables(b.Dir) >= crowdedLevelZero {
 		if err := emptyLevelZero(b); err != nil {

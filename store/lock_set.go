@@ -16,7 +16,7 @@ import (
 // tokens, so it grows at one end, and attempts that start together share a page, whatever their jobs and due
 // times. The capacity of the nodes bounds the set's size, so a reader that needs another order sorts it.
 //
-// An attempt from before feature level 6 has no LockMode. Until it ends, it keeps its record in active/, its entry in
+// An attempt that began in formats 1 to 5 has no LockMode. Until it ends, it keeps its record in active/, its entry in
 // setAssigned and, if it excludes others, the record locks/{job}.
 
 // lockEntry is an entry of setLocks.

@@ -8,7 +8,7 @@ func NeverRan(x *Execution) bool {
 	return (status == Status_STATUS_SKIPPED || status == Status_STATUS_MISSED || status == Status_STATUS_DROPPED) && x.Origin != Origin_ORIGIN_TRIGGER
 }
 
-// StoredParents returns how many records an execution has of the results that have caused it. Below feature level 8, a
+// StoredParents returns how many records an execution has of the results that have caused it. In formats 1 to 7, a
 // pause only counts them.
 func StoredParents(x *Execution) uint64 {
 	if x.ParentsDropped || (x.Reason == Reason_REASON_PAUSED && x.Obligation == Obligation_OBLIGATION_UNKNOWN) {

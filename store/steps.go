@@ -81,8 +81,8 @@ func setUnhandledApart(all []*Step) (list, unhandled []*Step) {
 	return list, unhandled
 }
 
-// FailedStep returns the record of a step that has failed for good. Its result is not JSON, so that a release
-// which stores no errors cannot take it for a success.
+// FailedStep returns the record of a step that has failed for good. Its result is not JSON, so that no reader can take
+// it for a success.
 func FailedStep(name string, at int64, err *StepError) *Step {
 	return &Step{Name: name, At: at, Result: []byte("!"), Error: err}
 }
@@ -99,7 +99,7 @@ func (r LastRedrive) CameAfter(step *Step) bool {
 }
 
 // StepsToContinue returns the steps from which an attempt continues, all in List. It leaves out the errors of the steps
-// that a redrive repeats, and of those that an older release has finished since.
+// that a redrive repeats, and of those that List has as finished, which a checkpoint of format 6 can contain.
 func StepsToContinue(c *Checkpoint, redrive LastRedrive) (*Steps, error) {
 	steps, err := StepsOf(c)
 	if err != nil {

@@ -52,7 +52,7 @@ func (headerCheck) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 	i := slices.IndexFunc(stanzas, func(s *age.Stanza) bool { return s.Type == checksumType })
 	noMatch := &age.NoIdentityMatchError{}
 	switch {
-	case i < 0: // an earlier release or the program age has written the file
+	case i < 0: // the program age writes no checksum, and backups of formats 1 to 5 have none
 		return nil, fmt.Errorf("%w (%w)", errUnchecked, noMatch)
 	case slices.Equal(stanzas[i].Args, checksumOf(stanzas[:i]).Args):
 		return nil, fmt.Errorf("%w (%w)", errWrongKey, noMatch)

@@ -13,8 +13,7 @@ import (
 )
 
 // Attempts that wait for memory use up their node's capacity, and a crash would lose them. So the node tells the
-// state machine how many attempts of such a job it has room for, and gives the others back. Below feature level 7,
-// they stay on the node.
+// state machine how many attempts of such a job it has room for, and gives the others back.
 
 const (
 	// limitsEvery is how often the limits are adjusted while memory is short.

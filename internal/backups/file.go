@@ -51,8 +51,7 @@ type File struct {
 
 const (
 	nameFormat = "chronos-%010d-%s-%d-%x-%x-%x"
-	// Older releases ignore the name of an unclaimed file. Otherwise they would mistake the file for that of another
-	// writer.
+	// The end of the name tells an unclaimed file apart. Otherwise a reader would mistake it for that of another writer.
 	claimedEnd, unclaimedEnd = ".backup", ".unclaimed.backup"
 
 	timeFormat = "20060102T150405Z"

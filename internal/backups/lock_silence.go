@@ -11,11 +11,11 @@ import (
 
 // A silence says for how long some holders have left a probe unanswered.
 type silence struct {
-	files  uint64 // the digest of their newest files; 0 in the probe of an older release
+	files  uint64 // the digest of their newest files; 0 in the probes of formats 1 to 6
 	length time.Duration
 }
 
-// mark encodes a silence in the two numbers of a lock file's name. Older releases read these only with lockClosed.
+// mark encodes a silence in the two numbers of a lock file's name. Only with lockClosed do they name a backup.
 func (s silence) mark() backupMark {
 	return backupMark{rank: uint64(s.length.Milliseconds()), index: s.files}
 }

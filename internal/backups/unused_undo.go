@@ -13,7 +13,7 @@ import (
 // aside. Otherwise a later start that has lost the state would apply the option, and roll back all work since that
 // time. toRank and toIndex of such an undo describe the newest backup at its time.
 
-// unusedRank is the fromRank of an unused undo. With it, setAside skips the undo, also in older releases.
+// unusedRank is the fromRank of an unused undo. With it, setAside skips the undo.
 const unusedRank = math.MaxUint64
 
 // secondTryTime is how long an operator has to repeat the start with empty directories.

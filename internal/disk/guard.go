@@ -41,7 +41,8 @@ type GuardOptions struct {
 	// Floor is how many bytes must be free for a write. 0 means 384 MiB on a volume of 8 GiB or
 	// more, else 128 MiB, but at most half of what the directory can have. At full speed Badger was
 	// measured to write up to 72 MiB after its last commit, as much as one compaction takes. A
-	// large volume may have a huge state, or one of an earlier release, whose compactions take up to 224 MiB.
+	// large volume may have a huge state, or one with the larger tables that formats 5 to 9 may have, whose compactions
+	// take up to 224 MiB.
 	Floor int64
 	// Logger receives when the disk becomes full and when it has free space again.
 	Logger *slog.Logger

@@ -35,7 +35,7 @@ func (h holder) encode() []byte {
 }
 
 // parseHolder reads which process has locked a directory, as encode has written it into the lock
-// file. Older releases write only the number of the process. Fields that cannot be read stay empty.
+// file. Formats 1 and 2 have only the number of the process. Fields that cannot be read stay empty.
 func parseHolder(text []byte) (h holder) {
 	if pid, err := strconv.Atoi(string(bytes.TrimSpace(text))); err == nil {
 		return holder{pid: pid}

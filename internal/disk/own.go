@@ -136,7 +136,8 @@ func RemoveScratch(dir string) error {
 	return errors.Join(RemoveAll(filepath.Join(dir, ScratchDir)), removeOlderScratch(filepath.Join(dir, "restore")))
 }
 
-// removeOlderScratch removes the folder that older releases use for a restore, if it has a state and nothing else.
+// removeOlderScratch removes the folder that a restore may have left in formats 2 to 7, if it has a state and nothing
+// else.
 func removeOlderScratch(scratch string) error {
 	entries, _ := os.ReadDir(scratch) // most directories have none
 	_, others, err := List(scratch, StateDir)

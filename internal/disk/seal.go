@@ -40,7 +40,7 @@ func sealOf(dir string) (seal, error) {
 	return seal{mark: mark, log: log, hasBlocks: Usage(filepath.Join(dir, sealName)) >= sealBlocks}, errors.Join(errMark, errLog)
 }
 
-// hasBrokenSeal is false without a seal, and for that of another mark, which an older release leaves.
+// hasBrokenSeal is false without a seal, and for that of another mark, which a start in formats 1 to 8 leaves.
 func hasBrokenSeal(dir string) bool {
 	text, _ := os.ReadFile(filepath.Join(dir, sealName))
 	was, ok := parseSeal(string(text))

@@ -45,7 +45,7 @@ type moment struct {
 }
 
 // lastChange returns when the job was last changed, for example put or resumed. Without a readable record of
-// that, as below feature level 4, it returns the time of the last put and the sequence of the creation.
+// that, as in formats 1 to 3, it returns the time of the last put and the sequence of the creation.
 func (c *jobCorrector) lastChange() moment {
 	last := moment{c.job.UpdatedAt, c.job.Generation}
 	if isOfGroup(c.id) {

@@ -122,9 +122,8 @@ func (s GroupSeries) splitAtExcuses(due *DueTimes, stored StoredJob, rest *raftf
 	if rest == nil {
 		return nil
 	}
-	const atLevel9 = true // the level may rise before the command applies; below it, the state machine joins the parts again
 	var borders []int64
-	for _, h := range store.Holidays(s.Record, s.pause, atLevel9) {
+	for _, h := range store.Holidays(s.Record, s.pause, true) {
 		borders = append(borders, h.From, h.Through+1)
 	}
 	for _, border := range borders {

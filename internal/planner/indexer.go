@@ -8,9 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// indexer completes the query index, and then the index of the kinds of work. A state or a backup from an older
-// release lacks both. Each command makes a step that the state keeps, so the next leader, or this node after a
-// restart, goes on from there.
+// indexer completes the query index, and then the index of the kinds of work. A state or a backup of formats 1 to 4
+// lacks both, and one of format 5 the second. Each command makes a step that the state keeps, so the next leader, or
+// this node after a restart, goes on from there.
 type indexer struct {
 	cfg  Config
 	wake chan struct{}

@@ -109,10 +109,9 @@
 // holidays= and except= (lists of days), not= (expressions separated by +; one
 // that begins with & asks for both day fields), seed=. A list of days has items
 // such as 2026-12-24, 2026-12-24..2027-01-02, 12-25, 12-24..01-02, SAT, FRI..SUN.
-// From feature level 3 on there are also every=2 weeks from 2027-01-05 (Cycle), business-day=-2
+// There are also every=2 weeks from 2027-01-05 (Cycle), business-day=-2
 // (BusinessDay), short=last (Short), window=11:00..02:00 (Window), and dates for from= and until=.
-// An unknown option is an error, so that an earlier version cannot misread an option that a later
-// version adds.
+// An unknown option is an error, so that a node cannot misread an option that the next release adds.
 //
 // Parse also reads what other schedulers write (dialect.go, pasted.go), and returns the Spec that
 // means the same. [Builder.Review] finds what is valid here but was probably meant differently. It is

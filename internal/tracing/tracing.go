@@ -1,6 +1,5 @@
 // Package tracing carries W3C trace contexts between the root module, which does not import OpenTelemetry, and
-// the module otel. A program may use an older otel with a newer root, so the names in this package never
-// change.
+// the module otel.
 package tracing
 
 import (

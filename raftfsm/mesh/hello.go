@@ -26,8 +26,7 @@ const (
 //
 //	CHRM  version  verdict  length (2 bytes)  node  epoch
 //
-// The epoch of a cluster that was never recovered is left out, because older releases do not know
-// epochs.
+// The epoch of a cluster that was never recovered is left out.
 type hello struct {
 	kind                Kind
 	cluster, node, addr string
@@ -158,7 +157,7 @@ func splitTexts(body []byte) (texts []string, err error) {
 }
 
 // withEpoch appends the epoch, which names the cluster's newest recovery from a lost majority, to the
-// texts of a message. It leaves out Unrecovered, because older releases do not know epochs.
+// texts of a message. It leaves out Unrecovered, as the previous release does.
 func withEpoch(epoch Epoch, texts ...string) []string {
 	if epoch == Unrecovered {
 		return texts

@@ -10,8 +10,7 @@ import (
 // A node that joins with an empty directory may have the name of a removed node, whose process is only cut off. If
 // both could vote, there could be two leaders. So each member has a higher number than every earlier member with its
 // name (Config.Since), and the mesh refuses a process with a lower number. A node whose list of members is outdated
-// may accept a replaced process, but never refuses its successor. The numbers are sent after the identity, where
-// older releases skip them.
+// may accept a replaced process, but never refuses its successor. The numbers are sent after the identity.
 
 // Joining is the number of a node that has yet to learn its own. It is never refused.
 const Joining = math.MaxUint64

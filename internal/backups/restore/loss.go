@@ -19,7 +19,7 @@ func RepeatFrom(r *store.Restored) int64 {
 const timeToRepeat = 10 * time.Minute
 
 // addStoreFacts adds what only the store of backups knows about a backup. named is the time in its name, which counts
-// because earlier releases put a slightly later time into the head. stopped is zero unless this is the last
+// because backups of formats 1 to 9 may have a slightly later time in their head. stopped is zero unless this is the last
 // backup of a clean stop.
 func (b *preparedBackup) addStoreFacts(named, stopped time.Time) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())

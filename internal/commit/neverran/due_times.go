@@ -40,7 +40,7 @@ func readRange(r *store.Reader, job, exec string) (out dueRange, err error) {
 		return out, err
 	}
 	switch {
-	case x.RangeTimings != nil: // a record from below feature level 8 has none
+	case x.RangeTimings != nil: // records of formats 1 to 7 have none
 		out.timings = x.RangeTimings
 	case x.Group != "":
 		out.timings = store.GroupTimings(out.schedule, x.Due)

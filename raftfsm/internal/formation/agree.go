@@ -107,7 +107,7 @@ func (f *Finder) propose(ctx context.Context, g group) (*Plan, error) {
 }
 
 // newPlan returns a plan whose founders are nodes that have promised: the first of each zone, then the second, and
-// so on. The plan has no zones, because founders of an older release would write another first configuration.
+// so on. The plan has no zones, because founders of the previous release would write another first configuration.
 func (f *Finder) newPlan(promised []answer) Plan {
 	plan := Plan{Identity: NewIdentity(), Level: f.cfg.Level}
 	inZone := map[string]int{}

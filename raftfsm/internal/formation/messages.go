@@ -30,7 +30,7 @@ type nodeInfo struct {
 	Addr     string         `json:"addr"`
 	Stage    Stage          `json:"stage"`
 	Identity string         `json:"identity"`
-	Epoch    mesh.Epoch     `json:"epoch"` // "" without state, and from an older release
+	Epoch    mesh.Epoch     `json:"epoch"` // "" without state
 	Traits   storage.Traits `json:"traits"`
 	Zone     string         `json:"zone"`
 	Level    uint32         `json:"level"`

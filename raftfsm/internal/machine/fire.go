@@ -241,7 +241,7 @@ func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 		})
 	}
 	x, err := e.tx.Execution(job.id, base)
-	return wasRecalled(x), err // even if it has ended, as in older releases; the planner leaves such a run out
+	return wasRecalled(x), err // even if it has ended, because stored logs rely on that; the planner leaves such a run out
 }
 
 // mayHaveRecordPerNode reports whether a due time may have one execution for each node: the job runs on

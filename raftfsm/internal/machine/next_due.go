@@ -6,7 +6,7 @@ import "github.com/chronos-go/chronos/store"
 // A page pays only if a log entry changes several of its entries. So a due time is packed if it continues a run: the
 // entry has given the same time to several jobs, in the order of their IDs, as it does for a crowd.
 //
-// The choice is made anew for each due time. So the jobs of an older release or a backup move to pages one by one,
+// The choice is made anew for each due time. So the jobs of formats 1 to 5, or of a backup, move to pages one by one,
 // as they run.
 
 // tickRun describes a sequence of jobs with rising IDs that have got the same next due time.

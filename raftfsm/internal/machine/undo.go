@@ -40,8 +40,8 @@ func (e *entry) undo(to savepoint) {
 	}
 }
 
-// recheckAllQueues has startQueued look at every key and job that has a queue, as older releases do after
-// an undo. That can change the order in which executions start, so all nodes must do it alike.
+// recheckAllQueues has startQueued look at every key and job that has a queue, as an undo does in formats 1 to 4. That
+// can change the order in which executions start, so all nodes must do it alike.
 func (d *derived) recheckAllQueues() {
 	clear(d.keysToRecheck)
 	clear(d.jobsToRecheck)

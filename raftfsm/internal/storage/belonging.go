@@ -108,7 +108,7 @@ func (e *logEnd) judgeState(c *fileEnd) verdict {
 
 // isComplete reports whether the other files with fixed names confirm that the log has lost nothing.
 func (e *logEnd) isComplete() bool {
-	// The state of a clean stop knows the end, even if the backup of an older release lacks raft.last.
+	// The state of a clean stop knows the end, even if a copy of the directory lacks raft.last, as those of format 1 do.
 	isPutBack := len(e.state.Strays)+len(e.state.Generations) > 0
 	return e.hasTree && e.hasMetas && e.state.Flushed <= e.last && (e.watermark == e.last || isPutBack)
 }

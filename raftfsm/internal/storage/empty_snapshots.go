@@ -46,8 +46,8 @@ func (s *snapshotStore) isEmpty(m *raft.SnapshotMeta) bool {
 	return m.Size == s.headerSize(m) || (err == nil && info.Size() < m.Size)
 }
 
-// invalidateIfEmpty makes the checksum of a snapshot fail if it was written without content. Earlier releases would
-// treat it as intact otherwise.
+// invalidateIfEmpty makes the checksum of a snapshot fail if it was written without content. Directories of formats 1
+// to 9 may have such a snapshot, which would pass as intact otherwise.
 func (s *snapshotStore) invalidateIfEmpty(m *raft.SnapshotMeta) error {
 	if m.Size != s.headerSize(m) {
 		return nil

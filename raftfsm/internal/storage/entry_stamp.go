@@ -16,8 +16,8 @@ type entryStamp struct {
 	checksum   uint32
 }
 
-// stampName is the file in a snapshot's folder that has the stamp of its last entry. Older releases neither write nor
-// read it, and a power cut may lose it.
+// stampName is the file in a snapshot's folder that has the stamp of its last entry. Snapshots of formats 1 to 8 lack
+// it, and a power cut may lose it.
 const stampName = "entry"
 
 const stampSize = 16 // time, the entry's checksum, and the checksum of both

@@ -14,7 +14,7 @@ import (
 
 const (
 	// levelAgeName is the file that keeps the age of a feature level. It is not a record of
-	// the state, because an older release would not know it.
+	// the state, because the previous release would not know a new record, and must still open the state.
 	levelAgeName = "level.json"
 	// longestStop is the longest time between two processes that counts. A longer one is
 	// more likely a wrong clock, such as that of a machine that boots in 1970.
@@ -28,7 +28,7 @@ type LevelAge struct {
 	Level        uint32        `json:"level"`
 	SupportedFor time.Duration `json:"age"` // in nanoseconds
 	At           time.Time     `json:"at"`  // when that was so
-	// NeverOnOldRelease reports whether no older program can have seen the directory.
+	// NeverOnOldRelease reports whether the previous release cannot have seen the directory.
 	NeverOnOldRelease bool `json:"founded,omitempty"`
 }
 
@@ -70,8 +70,8 @@ func (r *recovery) skipRollbackPeriod() error {
 	return WriteLevelAge(r.cfg.Dir, LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), NeverOnOldRelease: true})
 }
 
-// resetLevelAgeAfterRollback removes level.json if this node last ran an older release. The file says for
-// how long all members have supported the newest features without a break, which is then no longer true.
+// resetLevelAgeAfterRollback removes level.json if this node last ran a release with a lower feature level. The file
+// says for how long all members have supported the newest features without a break, which is then no longer true.
 func (r *recovery) resetLevelAgeAfterRollback() error {
 	if !r.lastRanOlderRelease() {
 		return nil

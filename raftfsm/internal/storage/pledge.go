@@ -26,8 +26,8 @@ func (p *Pledge) Epoch() mesh.Epoch {
 	return EpochOf(p.Members)
 }
 
-// pledgeFile has the newest pledge. The pledge is not among the settings in raft.db, because older releases treat an
-// unknown setting as damage.
+// pledgeFile has the newest pledge. The pledge is not among the settings in raft.db, because the previous release
+// treats an unknown setting as damage.
 const pledgeFile = "recovery.json"
 
 // SavePledge writes a pledge in place of the previous pledge. A node in memory writes nothing, because it does not

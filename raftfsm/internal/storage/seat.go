@@ -13,8 +13,7 @@ import (
 
 // Seat is what Raft's configuration says about a member besides its vote. It is stored as the member's
 // address, which nobody dials: "name?query#traits#identity@epoch", without the parts that are empty. So all
-// members agree on it, and every leader knows it, also of dead members. Older releases skip the query, or read
-// only the epoch.
+// members agree on it, and every leader knows it, also of dead members. Seats of formats 1 to 5 may lack parts.
 type Seat struct {
 	Node     string
 	Traits   Traits
@@ -24,7 +23,7 @@ type Seat struct {
 	Barred   Barred // as this member last wrote it while it led
 	// Since distinguishes the member from earlier members with its name, which have lower numbers. It is the index
 	// of the last committed entry when the member joined with an empty directory. It is 0 for the first members, and
-	// for members of an older release.
+	// for members that joined in formats 1 to 5.
 	Since uint64
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // sinceFile has Seat.Since of this node. Its log does not suffice: while the node catches up, that may end with the
-// seat of an earlier member with its name. Older releases ignore the file.
+// seat of an earlier member with its name. Directories of formats 1 to 5 lack the file.
 const sinceFile = "member-since"
 
 // SaveSince records Seat.Since of this node, or mesh.Joining. A node in memory writes nothing, because it does not

@@ -141,7 +141,7 @@ func (s *survey) readLog(dir string) error {
 func (s *survey) readCopy(dir string) (err error) {
 	original, isMarked := disk.CopiedFrom(dir)
 	isOfOtherLog := s.logID != "" && s.logID != original.LogID
-	hasGrownSince := hasGrown(dir) && !original.Grown // an older release leaves the mark when it forms a cluster
+	hasGrownSince := hasGrown(dir) && !original.Grown // in formats 1 to 7, the mark stays when the node forms a cluster
 	if !isMarked || isOfOtherLog || hasGrownSince {
 		return nil
 	}

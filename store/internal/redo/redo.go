@@ -147,8 +147,8 @@ func (files Files) ReadMarked(marker []byte, stateDir string) (*memory.Layer, *r
 
 // marker returns the value that, stored in Badger, tells a start after a crash to apply this file.
 //
-// Older releases know only the first file, and expect just the log position. The second file's marker
-// adds its name, so that they reject it instead of applying the wrong file.
+// The first file's marker is just the log position, as in formats 1 to 4, which have no second file. The second file's
+// marker adds its name, so that it never matches the first file.
 func (f *File) marker(position *record.Applied) ([]byte, error) {
 	if f.Name == FirstName {
 		return codec.Seal([]byte(MarkerKey), position)

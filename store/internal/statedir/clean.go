@@ -134,7 +134,7 @@ func parseClean(content []byte, gen string) ([]listedFile, error) {
 		if _, err := fmt.Sscanf(lines.Text(), "%d %x %s", &f.size, &f.hash, &f.name); err != nil {
 			return nil, damage.Errorf("%w", err)
 		}
-		if ownFile.MatchString(f.name) { // older releases list all files
+		if ownFile.MatchString(f.name) { // formats 1 to 7 list all files
 			files = append(files, f)
 		}
 	}

@@ -53,8 +53,8 @@ func (l Layout) SetCurrent(gen string) error {
 	return disk.WriteDurably(l.CurrentFile(), CurrentContent(gen))
 }
 
-// SetCompressed is SetCurrent for a generation with compressed tables. An older release would take these for damage, so
-// it gets a format that it refuses.
+// SetCompressed is SetCurrent for a generation with compressed tables. Formats 1 to 8 have none, so the file names
+// codec.CompressedFormat.
 func (l Layout) SetCompressed(gen string) error {
 	return disk.WriteDurably(l.CurrentFile(), currentContent(gen, codec.CompressedFormat))
 }

@@ -8,7 +8,7 @@
 // kind, and [Observations] records what each kind has done. The table of kinds has a maximum size, which also bounds
 // these records.
 //
-// A state that comes from an older release gets its indexes and kinds in steps. The state machine decides when a step
+// A state of formats 1 to 5 gets the indexes and kinds that it lacks in steps. The state machine decides when a step
 // is made, and gives it a [Limit].
 //
 // Times and durations are in nanoseconds.

@@ -8,8 +8,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Only older releases read the index of failures. It is maintained from its first step on, until the query index has
-// replaced it.
+// The index of failures belongs to format 4, and no list reads it. It is maintained from its first step on, until the
+// query index has replaced it.
 
 // IndexFailure adds an execution that has ended to the index of failures, if it belongs there.
 func IndexFailure(tx *store.Tx, job, exec string, x *store.Execution) error {

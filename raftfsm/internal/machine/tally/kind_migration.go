@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A state from an older release gets its kinds in steps, once the query index is complete: first the jobs, then the
+// A state of formats 1 to 5 gets its kinds in steps, once the query index is complete: first the jobs, then the
 // unfinished executions, which the state machine writes itself. A record that a command writes meanwhile gets its kind
 // with that write.
 

@@ -6,7 +6,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Lists read the store's query index. A state that comes from an older release, or whose restore brings no index, gets
+// Lists read the store's query index. A state of formats 1 to 4, or one whose restore brings no index, gets
 // it in steps, in the order of jobs and keys. An incomplete index is exact for the records that the steps have seen.
 // The steps remove the index of failures as they go.
 
