@@ -5,9 +5,11 @@ import (
 	"fmt"
 )
 
-// An erasure does not wait for handlers. Instead, a call with a handler's context adds data only while the handler's
-// execution exists. This node checks that, so that the data stays out of the log. The state machine checks it again
-// for the calls that are already under way.
+// This file keeps a running handler from bringing back data that was just erased, for example by triggering a job for a
+// customer who has been deleted. An erasure does not wait for handlers, so they can still make such calls.
+//
+// Therefore a call with a handler's context adds data only while the handler's execution exists. This node checks that,
+// so that the data stays out of the log. The state machine checks it again for the calls that are already under way.
 
 // callingHandler returns the handler of this scheduler whose context ctx is, nil if there is none.
 func (s *Scheduler) callingHandler(ctx context.Context) *handlerCall {

@@ -10,9 +10,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// With the results of short attempts, a node asks for the job's next items on standby, so that no slot waits for a
-// commit. It gives them back if their turn does not come soon. One goroutine does both, between two commits. So no
-// further attempts are on their way that could overtake those which it gives back.
+// This file keeps a node busy when its attempts are short. Without it, a slot would be idle after each attempt until
+// the result is committed and the next item is assigned, which can take longer than the attempt.
+//
+// So with the results of short attempts, a node asks for the job's next items in advance. They wait on the node until a
+// slot is free (on standby), and the node gives them back if their turn does not come soon. One goroutine does both,
+// between two commits. So no further attempts are on their way that could overtake those which it gives back.
 
 const (
 	// standbyCommits is for how many commits the attempts on standby last. A result waits for the commit before its

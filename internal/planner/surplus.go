@@ -8,10 +8,13 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A run that is fired ahead occupies its node at least until its due time. So if more jobs are due together
-// than the nodes can run, the surplus enters a queue, which costs further writes. All later runs do, too, until
-// the queue is empty. To save these writes, the planner leaves the surplus in the lineup until the due time.
-// From then on it fires whatever is due, so that a backlog has records, and shows in the status.
+// This file saves writes when more jobs are due at the same instant than the nodes can run. The planner commits a run
+// shortly before its due time, so that it starts on time, and the run takes a slot of its node from then on. Runs that
+// find no slot enter a stored queue, which costs further writes. All later runs do, too, until the queue is empty.
+//
+// So the planner counts the runs of such a due time (a crowd) against the capacity of the nodes, and keeps the surplus
+// in memory until the due time. From then on it fires whatever is due, so that a backlog has records, and shows in the
+// status.
 
 const (
 	// queuedAheadMax is how many runs of a lane are fired ahead although the nodes are full. They keep the nodes

@@ -10,10 +10,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A move is an edit that changes only the zone of a schedule with fixed times of the day. Across a move, the
-// job runs once for each local time, such as Monday 09:00. The Put converts the next due time to the new zone.
-// There it may have passed already, or come after local times that the job has handled in the old zone. Code
-// that computes a due time later finds the move in the job's versions.
+// This file keeps a job from running twice, or not at all, on the day on which its time zone changes. A job that has
+// run on Monday at 09:00 in Berlin must not run again at 09:00 in New York: it runs once for each local time.
+//
+// An edit that changes only the zone of a schedule with fixed times of the day is called a move. Its Put converts the
+// next due time to the new zone. There it may have passed already, or come after local times that the job has handled
+// in the old zone. Code that computes a due time later finds the move in the job's versions.
 
 // isMove reports whether an edit from one definition of a job to the other is a move.
 func isMove(schedules *schedule.Cache, job string, from, to *store.Definition) bool {

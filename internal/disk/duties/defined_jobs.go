@@ -6,8 +6,13 @@ import (
 	"slices"
 )
 
-// Defined has the scheduled jobs that a node had in its code in its last life that reached Run, which may be the present
-// one. When the node brings such a job back, only the node was missing, and not the job.
+// When a node defines a job that was retired, the job has missed due times for one of two reasons. If the node was
+// down, the job's misfire policy applies to them. If the program did not have the job for a while, they are skipped. To
+// tell the two apart, the node remembers across restarts which jobs its code defines. A life is the time from one start
+// of the node to its stop.
+
+// Defined has the scheduled jobs that a node had in its code in its last life that reached Run, which may be the
+// present one.
 type Defined struct {
 	Early []jobKey `json:",omitempty"` // defined before Run
 	Late  []jobKey `json:",omitempty"` // defined while it ran
