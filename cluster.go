@@ -481,11 +481,10 @@ type Recovery struct {
 // the same jobs. Writes that no survivor has received are lost, and so due times can run again, even with AtMostOnce.
 // Follow the [steps of the runbook].
 //
-// Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is
-// not that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this
-// node has caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with
-// the same confirmation, also after ErrUncertain, and on several nodes at once. The log and
-// [Scheduler.NotableChanges] name the actor ([WithActor]).
+// Recover returns ErrConflict and changes nothing while a majority of the voters answers, or if the confirmation is
+// not that of the present plan. Otherwise it returns when this node has caught up with the new leader and renewed
+// its lease, usually within ten seconds. You may repeat it with the same confirmation, also after ErrUncertain, and
+// on several nodes at once. The log and [Scheduler.NotableChanges] name the actor ([WithActor]).
 //
 // From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
 //
