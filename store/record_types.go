@@ -57,7 +57,7 @@ type (
 	Checkpoint = record.Checkpoint
 	// Steps is the data of a checkpoint that has FormatSteps.
 	Steps = record.Steps
-	// OwnFailure is what the release of feature level 8 notes about a handler's error.
+	// OwnFailure is what format 8 notes about a handler's error.
 	OwnFailure = record.OwnFailure
 	// Step is a step that a handler has finished, or a sleep that it has begun.
 	Step = record.Step

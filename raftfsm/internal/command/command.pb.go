@@ -4040,7 +4040,7 @@ func (x *Loaded) GetPayload() []byte {
 	return nil
 }
 
-// IndexFailures adds the next executions of a state from an older release, or from a backup, to the index
+// IndexFailures adds the next executions of a state from formats 1 to 3, or from a backup, to the index
 // of failures, in bounded steps. Result.changed is false once the index is complete. From feature level 4 on.
 // From level 5 on, it extends the query index instead.
 type IndexFailures struct {

@@ -2746,7 +2746,7 @@ type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      string                 `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	FixedDelay    int64                  `protobuf:"varint,2,opt,name=fixed_delay,json=fixedDelay,proto3" json:"fixed_delay,omitempty"`
-	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // also without a fixed delay, unless an older release has stored it
+	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // also without a fixed delay, except in format 7
 	Since         int64                  `protobuf:"varint,4,opt,name=since,proto3" json:"since,omitempty"` // when it was stored
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4759,7 +4759,7 @@ func (x *Checkpoint) GetPartsSize() uint32 {
 type Steps struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	List          []*Step                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`           // oldest first; each name occurs once
-	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"` // the failed steps that a redrive repeats. Releases that store no errors repeat them, too
+	Unhandled     []*Step                `protobuf:"bytes,2,rep,name=unhandled,proto3" json:"unhandled,omitempty"` // the failed steps that a redrive repeats
 	OwnFailure    *OwnFailure            `protobuf:"bytes,3,opt,name=own_failure,json=ownFailure,proto3" json:"own_failure,omitempty"`
 	Changes       []*StepChange          `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"` // since the other fields were written, oldest first. From feature level 9 on
 	unknownFields protoimpl.UnknownFields
@@ -4877,7 +4877,7 @@ func (x *StepChange) GetKeepsPlace() bool {
 	return false
 }
 
-// OwnFailure is what the release of feature level 8 notes about a handler's error. Later releases write it empty.
+// OwnFailure is what format 8 notes about a handler's error. From format 9 on, it is written empty.
 type OwnFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempt       int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
