@@ -95,7 +95,7 @@ linters:
             - github.com/chronos-go/chronos/internal/tracing$
           deny:
             - pkg: github.com/chronos-go/chronos/internal
-              desc: a published module reaches the insides of the root through few packages; go through internal/bridge
+              desc: other modules reach the inside of a scheduler only through internal/bridge
         leaves:
           list-mode: lax
           files: ["**/dispatch/**", "**/raftfsm/mesh/**", "!$test"]

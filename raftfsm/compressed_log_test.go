@@ -44,9 +44,6 @@ func TestLogOfALargeStateIsCompressed(t *testing.T) {
 		putJob := func(id string) int64 {
 			n := mustOpen(t, cfg)
 			defer n.Close()
-			if err := n.RaiseTo(t.Context(), Level9, "a test"); err != nil {
-				t.Fatal(err)
-			}
 			c := put(id)
 			c.GetPut().Definition.Payload = make([]byte, payload)
 			before, appended := n.logs.Growth().Bytes, n.logs.Appended()

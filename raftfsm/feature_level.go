@@ -191,7 +191,7 @@ func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
 			t.logAvailableLocked()
 		}
 	}
-	t.endFirstRaiseIfOlderLocked(supportedByAll)
+	t.noteIfMemberIsOlderLocked(supportedByAll)
 	current := t.currentValuesLocked()
 	t.requestSaveLocked(current)
 	return current
@@ -211,7 +211,7 @@ func (t *upgradeTimer) copyFromLeader(level uint32, supportedFor time.Duration) 
 	defer t.mu.Unlock()
 	t.level = level
 	t.supportedSince = time.Now().Add(-supportedFor)
-	t.endFirstRaiseIfOlderLocked(level)
+	t.noteIfMemberIsOlderLocked(level)
 	t.requestSaveLocked(t.currentValuesLocked())
 }
 

@@ -10,8 +10,8 @@ import (
 
 // A new directory has no release to go back to, so it uses the newest feature level at once. But a service without
 // volumes gets a new directory at each deployment, and goes back through its backups. So a directory that a backup
-// may fill (Config.MayRestore) stays at Level9. If it then restores a backup, it is
-// treated as an upgraded directory, and continues the rollback period that the backup's head records.
+// may fill (Config.MayRestore) stays at Level9. If it then restores a backup, it is treated as an upgraded
+// directory, and continues the rollback period that the backup's head records.
 
 // firstContent says what a new directory begins with, as far as this process knows.
 type firstContent uint8
@@ -26,14 +26,14 @@ const (
 func (t *upgradeTimer) awaitsFirstRaise() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.content == contentEmpty
+	return t.content == contentEmpty && t.neverOnOldRelease
 }
 
-// endFirstRaiseIfOlderLocked gives the next level a rollback period if a member runs the previous release.
+// noteIfMemberIsOlderLocked gives the next level a rollback period if a member runs the previous release.
 // supportedByAll is 0 if it is unknown.
-func (t *upgradeTimer) endFirstRaiseIfOlderLocked(supportedByAll uint32) {
-	if t.content == contentEmpty && supportedByAll != 0 && supportedByAll < t.knows {
-		t.content = contentDecided
+func (t *upgradeTimer) noteIfMemberIsOlderLocked(supportedByAll uint32) {
+	if supportedByAll != 0 && supportedByAll < t.knows {
+		t.neverOnOldRelease = false
 	}
 }
 
@@ -41,7 +41,7 @@ func (t *upgradeTimer) endFirstRaiseIfOlderLocked(supportedByAll uint32) {
 func (t *upgradeTimer) noteJoining() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.content = contentDecided
+	t.neverOnOldRelease = false
 }
 
 // AwaitFirstLevel waits until a new cluster uses the highest feature level that all members know, or ctx ends. It

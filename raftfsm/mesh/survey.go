@@ -10,7 +10,8 @@ import (
 	"net"
 )
 
-// OlderError means that a node of the cluster has the address, and that its release knows no surveys.
+// OlderError means that a node of the cluster has the address, and that its release knows no surveys. Those
+// of formats 1 to 4 do not. Such a node must not count as silent, because it would then be stopped or replaced unasked.
 type OlderError struct{ Node string }
 
 func (e *OlderError) Error() string {

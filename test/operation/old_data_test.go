@@ -46,22 +46,6 @@ func TestOldDataKeepsTheWayBackToTheLastRelease(t *testing.T) {
 	})
 }
 
-func TestOldDataIsRaisedOnAFullDisk(t *testing.T) {
-	t.Parallel()
-	upgrade, full := rig.StoreOldFormat(t, 8), rig.FullDisks(t)
-	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{})
-		r.Stop()
-		upgrade()
-		full.Store(new("one"))
-		r.Open()
-		wantLevel(t, r.Scheduler, raftfsm.Level9, "on a full disk")
-		full.Store(nil)
-		time.Sleep(10 * time.Second)
-		r.MustTrigger("job", chronos.TriggerRequest{})
-	})
-}
-
 // withOldCluster runs a test on three running nodes of format 8. Those that it opens afterwards run this release.
 func withOldCluster(t *testing.T, test func(t *testing.T, c *rig.Cluster)) {
 	t.Helper()

@@ -74,6 +74,8 @@ func TestSharesOfTheReserve(t *testing.T) {
 			"a returned attempt":          {&command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: "job"}}}, halfReserve},
 			"a call's barrier":            {&command.Command{Id: []byte("call"), Body: barrier}, halfReserve},
 			"the node's barrier":          {&command.Command{Body: barrier}, wholeReserve},
+			"the raise of old data":       {&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level9}}}, wholeReserve},
+			"a later raise":               {&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level9 + 1}}}, noReserve},
 			"the start of a node":         {&command.Command{Body: &command.Command_Open{Open: &command.Open{}}}, wholeReserve},
 			"an item of the clean-up":     {trigger("cleanup", ""), wholeReserve},
 			"the clean-up's due time":     {&command.Command{Body: &command.Command_Fire{Fire: &command.Fire{Job: "cleanup"}}}, wholeReserve},

@@ -1,0 +1,78 @@
+package raftfsm
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// commandsAfter returns the commands that a node's log has after an index.
+func commandsAfter(t *testing.T, n *Node, index uint64) (all []*Command) {
+	t.Helper()
+	for i := index + 1; i <= n.raft.LastIndex(); i++ {
+		var entry raft.Log
+		noError(t, n.logs.GetLog(i, &entry))
+		if entry.Type == raft.LogCommand {
+			batch, err := command.Decode(entry.Data)
+			noError(t, err)
+			all = append(all, batch.Commands...)
+		}
+	}
+	return all
+}
+
+func TestRaiseIsTheFirstCommandOfACluster(t *testing.T) {
+	inCluster(t, "a b c", func(*Config) {}, func(t *testing.T, c *trio) {
+		if first := commandsAfter(t, c.nodes["a"], 0)[0]; first.GetRaise().GetLevel() != Level9 {
+			t.Errorf("the log begins with %v", first)
+		}
+	})
+}
+
+// The first leader after a restart holds the sessions, and each node catches up with a barrier.
+func TestRaisePrecedesTheCommandsOfARestart(t *testing.T) {
+	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
+		_, err := c.nodes["a"].Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: "c", Incarnation: 1, Capacity: 1, Features: 8}}}})
+		noError(t, err)
+		c.same()
+		lastOld := c.nodes["a"].st.Index()
+		c.close()
+		c.change = nil
+		c.start("a", "b", "c")
+		c.same()
+		commands, holds := commandsAfter(t, c.nodes["a"], lastOld), 0
+		for _, cmd := range commands {
+			if cmd.GetHold() != nil {
+				holds++
+			}
+		}
+		if commands[0].GetRaise().GetLevel() != Level9 || holds != 1 {
+			t.Errorf("after the restart, the log has %v", commands)
+		}
+	})
+}
+
+// The programs of formats 1 to 4 cannot say which level they know.
+func TestMemberThatKnowsNoSurveysPreventsTheRaise(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b")
+		c.change = func(cfg *Config) { cfg.MaxLevel = 4 }
+		c.start("a", "b")
+		c.close()
+		old := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: slog.New(slog.DiscardHandler)}, nil)
+		old.Start()
+		defer old.Close()
+		c.change = func(cfg *Config) { cfg.StartTimeout = 10 * time.Second }
+		if _, err := OpenNode(c.config("a")); !errors.Is(err, ErrOldMember) {
+			t.Errorf("OpenNode: %v", err)
+		}
+	})
+}
