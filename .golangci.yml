@@ -86,6 +86,7 @@ linters:
           allow:
             - github.com/chronos-go/chronos/internal/apijson$
             - github.com/chronos-go/chronos/internal/backups$
+            - github.com/chronos-go/chronos/internal/base/sleep$
             - github.com/chronos-go/chronos/internal/bridge$
             - github.com/chronos-go/chronos/internal/disk$
             - github.com/chronos-go/chronos/internal/findings$

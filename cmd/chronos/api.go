@@ -20,6 +20,7 @@ import (
 
 	"github.com/chronos-go/chronos/chronosclient"
 	"github.com/chronos-go/chronos/internal/apijson"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // api calls the HTTP API of a scheduler.
@@ -242,10 +243,8 @@ func (a *api) sendInTurn(ctx context.Context, method, path string, body any) (*h
 		if !errors.As(err, &refused) || refused.Code != "too-many-streams" || time.Now().After(lastTurn) {
 			return resp, err
 		}
-		select {
-		case <-time.After(time.Second): // the server's Retry-After
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := sleep.For(ctx, time.Second); err != nil { // the server's Retry-After
+			return nil, err
 		}
 	}
 }

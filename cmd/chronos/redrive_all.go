@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // redriveFlags are the flags of "chronos redrive".
@@ -250,7 +252,8 @@ func (w watchedRuns) find(ctx context.Context, a *api, statuses []string, most i
 func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result batchResult) error {
 	start := time.Now()
 	reportedState := ""
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	backoff := sleep.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+	for {
 		unfinished, err := w.find(ctx, a, unfinishedStatuses, 1)
 		if err != nil {
 			return err
@@ -262,10 +265,8 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 			reportedState = string(x.Waiting) + x.Missing
 			c.sayWaiting(ctx, a, x)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, backoff.Next()); err != nil {
+			return err
 		}
 	}
 	total := cmp.Or(len(w.ids), result.Changed)

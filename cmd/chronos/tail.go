@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronos-go/chronos/internal/apijson"
+	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // event is an event of the stream.
@@ -54,7 +55,8 @@ func (c *command) tailCommand() *cobra.Command {
 func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool) error {
 	everConnected := false
 	lastID := ""
-	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
+	backoff := sleep.Backoff{First: time.Second, Max: 30 * time.Second}
+	for {
 		header := http.Header{}
 		if lastID != "" {
 			header.Set("Last-Event-ID", lastID)
@@ -67,7 +69,7 @@ func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool)
 				c.warn("connected again; events may be missing")
 			}
 			everConnected = true
-			pause = time.Second
+			backoff.Reset()
 			lastID, err = c.readEvents(resp.Body, lastID, showMinor)
 			resp.Body.Close()
 		}
@@ -80,11 +82,10 @@ func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool)
 		case errors.As(err, new(writeError)):
 			return err
 		}
+		pause := backoff.Next()
 		c.warn("the connection was lost; trying again in %s", shortDuration(pause))
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return nil
+		if sleep.For(ctx, pause) != nil {
+			return nil //nolint:nilerr // Ctrl-C is how it ends
 		}
 	}
 }

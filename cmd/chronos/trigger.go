@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/sleep"
+
 	"github.com/spf13/cobra"
 
 	"github.com/chronos-go/chronos/chronosclient"
@@ -130,9 +132,7 @@ func (c *command) waitForEnd(ctx context.Context, a *api, x run) (run, error) {
 func (c *command) explainWait(ctx context.Context, a *api, id string) {
 	reportedState := ""
 	for pause := silentWait; ; pause = time.Second {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return
 		}
 		var x run
