@@ -244,7 +244,8 @@ func (n *Node) awaitCluster() error {
 				return joinErr
 			}
 			oldMember.Do(func() {
-				n.log.Warn("chronos: this node cannot take part in the cluster yet; waiting", "reason", joinErr)
+				n.log.Warn("chronos: a member is too old for this release; waiting for its restart", "error", joinErr,
+					"advice", "stop all nodes, and start them with this release")
 			})
 			_ = n.sleep(n.starting, n.cfg.Cluster.heartbeat())
 			continue

@@ -1,13 +1,12 @@
 package store
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 )
 
-// The index failures/ has an entry for each execution that ended without success, so that nobody has to
-// read the whole ledger to find the newest ones.
+// The index failures/ has an entry for each execution that ended without success. Format 4 has it in place of the query
+// index, and the replay of its logs maintains it.
 
 var keyFailureIndex = []byte(prefixIndexes + "failures")
 
@@ -60,20 +59,15 @@ func (t *Tx) PutFailure(f Failure) error {
 // DeleteFailure removes an entry from the index of failures.
 func (t *Tx) DeleteFailure(f Failure) error { return t.Delete(failureKey(f)) }
 
-// FailuresReverse calls fn with the failures that have a status, latest due first. It starts with the
-// last one that is due before a time, or that is due then and has an ID lower than id.
-func (r *Reader) FailuresReverse(s Status, due int64, id string, fn func(Failure) bool) error {
-	from := append(failuresAt(s, due), id...)
-	prefix := append([]byte(prefixFailures), byte(s))
-	return r.ScanReverse(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
-		if bytes.Equal(key, from) { // the scan includes its start
-			return true, nil
-		}
+// Failures calls fn with each entry of the index of failures.
+func (r *Reader) Failures(fn func(Failure)) error {
+	return r.src.Scan([]byte(prefixFailures), nil, func(key []byte, _ func(Message) error) (bool, error) {
 		f, err := parseFailureKey(key)
 		if err != nil {
 			return false, fmt.Errorf("record %q: %w", key, err)
 		}
-		return fn(f), nil
+		fn(f)
+		return true, nil
 	})
 }
 

@@ -110,7 +110,8 @@ func TestFloorHidesNothing(t *testing.T) {
 				live, marked, mark = maps.Clone(committed), maps.Clone(committed), tx.Mark()
 			case what == 9: // from the middle
 				var got []int
-				err = tx.WaitingFrom(waitingNumber("j", n), func(w WaitingEntry) (bool, error) { got = append(got, int(w.Rank)); return true, nil })
+				from := waitingNumber("j", n)
+				err = tx.waiting(jobPrefix(prefixWaiting, from.Class), waitingKey(from), func(w WaitingEntry) (bool, error) { got = append(got, int(w.Rank)); return true, nil })
 				if want := slices.DeleteFunc(slices.Sorted(maps.Keys(live)), func(k int) bool { return k < n }); name == "queue" && !slices.Equal(got, want) {
 					t.Fatalf("step %d: the scan from %d finds %v, want %v", step, n, got, want)
 				}

@@ -200,12 +200,6 @@ func (r records) Waiting(class string, fn func(WaitingEntry) (bool, error)) erro
 	return r.waiting(prefix, nil, fn)
 }
 
-// WaitingFrom is like Waiting for the queue of from. It starts at that entry, or at the next one if
-// it does not exist.
-func (r records) WaitingFrom(from WaitingEntry, fn func(WaitingEntry) (bool, error)) error {
-	return r.waiting(jobPrefix(prefixWaiting, from.Class), waitingKey(from), fn)
-}
-
 // waiting calls fn with the entries of waiting/ that have a prefix, from the key start on, until fn
 // returns false.
 func (r records) waiting(prefix, start []byte, fn func(WaitingEntry) (bool, error)) error {

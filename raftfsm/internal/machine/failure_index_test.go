@@ -3,7 +3,6 @@ package machine
 import (
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -29,16 +28,7 @@ func (a *auditor) failure(id, exec string, x *store.Execution) {
 
 // failures takes away what the index of failures holds.
 func (a *auditor) failures() error {
-	for status := range store.Status_name {
-		err := a.r.FailuresReverse(store.Status(status), math.MaxInt64, "", func(f store.Failure) bool {
-			a.want[fmt.Sprintf("failure %v", f)]--
-			return true
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.r.Failures(func(f store.Failure) { a.want[fmt.Sprintf("failure %v", f)]-- })
 }
 
 func indexFailures(limit uint32) *command.Command {
@@ -51,15 +41,7 @@ func failureIndex(t *testing.T, st *store.Store) (i *store.FailureIndex, entries
 		if i, err = r.FailureIndex(); err != nil {
 			return err
 		}
-		for status := range store.Status_name {
-			if err := r.FailuresReverse(store.Status(status), math.MaxInt64, "", func(store.Failure) bool {
-				entries++
-				return true
-			}); err != nil {
-				return err
-			}
-		}
-		return nil
+		return r.Failures(func(store.Failure) { entries++ })
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -18,14 +18,8 @@ func (f *fixture) indexedFailures() map[store.Failure]bool {
 	f.t.Helper()
 	f.endEntry()
 	found := map[store.Failure]bool{}
-	f.must(f.st.View(func(r *store.Reader) (err error) {
-		for status := 0; status < len(store.Status_name) && err == nil; status++ {
-			err = r.FailuresReverse(store.Status(status), math.MaxInt64, "", func(one store.Failure) bool {
-				found[one] = true
-				return true
-			})
-		}
-		return err
+	f.must(f.st.View(func(r *store.Reader) error {
+		return r.Failures(func(one store.Failure) { found[one] = true })
 	}))
 	return found
 }
