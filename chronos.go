@@ -598,7 +598,7 @@ func (s *Scheduler) join(starting context.Context) error {
 	if err == nil && s.options.Cluster != nil {
 		briefly, cancel := context.WithTimeout(ctx, commit.LevelPatience)
 		defer cancel()
-		s.node.AwaitFirstLevel(briefly) // so that the first calls are recorded like all later ones
+		s.node.AwaitFirstLevel(briefly) // so that the first calls follow the same rules as all later ones
 	}
 	if err != nil && ctx.Err() != nil && starting.Err() == nil {
 		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)

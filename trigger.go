@@ -6,13 +6,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"google.golang.org/protobuf/proto"
 	"iter"
 	"math"
 	"slices"
 	"strings"
 	"time"
 	"uuid"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/base/sleep"

@@ -250,6 +250,9 @@ func (n *Node) awaitCluster() error {
 			_ = n.sleep(n.starting, n.cfg.Cluster.heartbeat())
 			continue
 		}
+		if errors.Is(joinErr, errTooFewAnswers) { // each question makes a connection
+			_ = n.sleep(n.starting, 50*time.Millisecond)
+		}
 		stall.exclude(n.raftStreams.TimeReceiving())
 		stalled := stall.observe(n.st.Index())
 		if stalled > n.cfg.StartTimeout {

@@ -40,7 +40,7 @@ func TestAdvice(t *testing.T) {
 		return peerOutlook{node: node, answered: true, outlook: outlook{Leader: leader, Voters: voters}}
 	}
 	empty := func(node string) peerOutlook { return peerOutlook{node: node, answered: true} }
-	older := func(node string) peerOutlook { return peerOutlook{node: node} }
+	frozen := func(node string) peerOutlook { return peerOutlook{node: node} }
 	down := func(node string) peerOutlook { return peerOutlook{node: node, err: errors.New("refused")} }
 	refuses := func(err error) []peerOutlook { return []peerOutlook{down("b"), {node: "c", addr: "there", err: err}} }
 	for name, c := range map[string]struct {
@@ -60,8 +60,8 @@ func TestAdvice(t *testing.T) {
 		"a wrong ID":                  {"a", outlook{}, refuses(mesh.ErrCluster), `other nodes answer in place of "c": correct Cluster.ID`},
 		"a foreign address":           {"a", outlook{}, refuses(mesh.ErrIdentity), `other nodes answer in place of "c"`},
 		"a reused address":            {"a", outlook{Voters: voters}, refuses(mesh.ErrNode), `other nodes answer in place of "c": correct Cluster.ID or the addresses; if those are right, the cluster has no majority`},
-		"an older release":            {"x", outlook{}, []peerOutlook{older("a")}, `run "chronos status"`},
-		"an older voter":              {"a", outlook{Voters: voters}, []peerOutlook{older("b"), down("c")}, "start the nodes"},
+		"a frozen node":               {"x", outlook{}, []peerOutlook{frozen("a")}, `run "chronos status"`},
+		"a frozen voter":              {"a", outlook{Voters: voters}, []peerOutlook{frozen("b"), down("c")}, "start the nodes"},
 		"an undiscovered leader":      {"x", outlook{}, []peerOutlook{member("a", "c"), member("b", "")}, `the leader "c" is alive`},
 	} {
 		got := situation{self: c.self, hasLog: c.own.Voters != nil, own: c.own, peers: c.peers}.advice()

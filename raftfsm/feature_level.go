@@ -166,7 +166,7 @@ func newUpgradeTimer(cfg *Config, state *store.Applied) *upgradeTimer {
 		now := time.Now()
 		t.level = t.inFile.Level
 		t.supportedSince = now.Add(-t.inFile.SupportedForAt(now))
-		t.neverOnOldRelease = t.inFile.NeverOnOldRelease
+		t.neverOnOldRelease = t.inFile.NeverOnOldRelease && t.inFile.Level == t.knows
 	}
 	switch {
 	case !t.neverOnOldRelease || !store.NeverUsed(state):

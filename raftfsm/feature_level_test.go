@@ -1,8 +1,12 @@
 package raftfsm
 
 import (
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
@@ -26,4 +30,21 @@ func TestUpgradeTimerWritesLater(t *testing.T) {
 	if len(c.unsaved) > 0 {
 		t.Error("signals although the file says the same")
 	}
+}
+
+// Before its log is applied, such a directory looks like a new one.
+func TestLostStateKeepsTheWayBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(t, t.TempDir())
+		n := mustOpen(t, cfg)
+		fill(t, n, 0, 5)
+		noError(t, errors.Join(n.Close(), os.RemoveAll(filepath.Join(cfg.Dir, "state"))))
+		cfg.MaxLevel = Level + 1
+		n = mustOpen(t, cfg)
+		defer n.Close()
+		noError(t, n.RaiseDue(t.Context()))
+		if n.Level() != Level {
+			t.Errorf("level %d", n.Level())
+		}
+	})
 }

@@ -251,7 +251,7 @@ func (l *leadership) prepareToLead(clusterMayHaveRestarted bool) error {
 // until it renews its lease. The first leader after a start calls it, because it does not know which of
 // these nodes are still alive.
 func (n *Node) markNodesUnschedulable() error {
-	if err := n.raiseOldData(n.lifetime); err != nil {
+	if err := n.raiseOldDataAsElected(); err != nil {
 		return err
 	}
 	batch := &Batch{}

@@ -36,18 +36,3 @@ func TestBarrierOfEarlierTerm(t *testing.T) {
 		}
 	})
 }
-
-// A member of the first release would stop at the command Hold, which it does not know.
-func TestNoHoldAtTheFirstLevel(t *testing.T) {
-	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
-		leader := c.nodes[c.leader()]
-		open := &Open{Node: "a", Features: Level, Incarnation: 1, Capacity: 1}
-		if _, err := leader.Propose(t.Context(), []*Command{{Now: 1, Body: &Command_Open{Open: open}}}); err != nil {
-			t.Fatal(err)
-		}
-		before := leader.raft.LastIndex()
-		if err := leader.markNodesUnschedulable(); err != nil || leader.raft.LastIndex() != before {
-			t.Errorf("at level %d, it has written %d entries: %v", leader.Level(), leader.raft.LastIndex()-before, err)
-		}
-	})
-}

@@ -76,3 +76,66 @@ func TestMemberThatKnowsNoSurveysPreventsTheRaise(t *testing.T) {
 		}
 	})
 }
+
+// startAside opens a node in the background. The channel gets the outcome.
+func (c *trio) startAside(name string, maxLevel uint32) <-chan opened {
+	cfg := c.config(name)
+	cfg.MaxLevel, cfg.StartTimeout = maxLevel, 30*time.Second
+	outcome := make(chan opened, 1)
+	go func() {
+		n, err := OpenNode(cfg)
+		outcome <- opened{n, err}
+	}()
+	return outcome
+}
+
+type opened struct {
+	node *Node
+	err  error
+}
+
+// await adds a node of startAside to the cluster.
+func (c *trio) await(name string, outcome <-chan opened) {
+	c.t.Helper()
+	o := <-outcome
+	noError(c.t, o.err)
+	c.nodes[name] = o.node
+}
+
+// Nobody has answered the new node's first question.
+func TestOldMajorityThatStartsLaterGoesOn(t *testing.T) {
+	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
+		c.close()
+		a := c.startAside("a", Level)
+		time.Sleep(time.Second)
+		c.start("b", "c")
+		if o := <-a; !errors.Is(o.err, ErrOldMember) {
+			t.Errorf("the new node: %v", o.err)
+		}
+		fill(t, c.nodes["b"], 5, 10)
+		if level := c.nodes["b"].Level(); level != 8 {
+			t.Errorf("level %d", level)
+		}
+	})
+}
+
+// The new node wins the election, because only it has the newest entries.
+func TestElectedNewNodeLetsTheOldMemberLeadUntilItsRestart(t *testing.T) {
+	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
+		c.stop("b")
+		fill(t, c.nodes["a"], 5, 10)
+		c.close()
+		a := c.startAside("a", Level)
+		began := time.Now()
+		c.await("b", c.startAside("b", 8))
+		if took, level := time.Since(began), c.nodes["b"].Level(); took > 10*time.Second || level != 8 {
+			t.Errorf("the old member has started after %v, at level %d", took, level)
+		}
+		c.stop("b")
+		c.await("b", c.startAside("b", Level))
+		c.await("a", a)
+		if level := c.nodes["a"].Level(); level != Level9 {
+			t.Errorf("level %d after the restart of the old member", level)
+		}
+	})
+}

@@ -221,3 +221,5 @@ func TestFirstWaitingBeginsAtFloor(t *testing.T) {
 	tx.Discard()
 	wantFirst("after it is discarded", 1)
 }
+
+func waitingKey(w WaitingEntry) []byte { return appendWaitingKey(nil, w) }

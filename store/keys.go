@@ -194,9 +194,6 @@ type WaitingEntry struct {
 	Exec  string
 }
 
-// waitingKey returns the key waiting/{class}\x00{rank}{job}\x00{exec}.
-func waitingKey(w WaitingEntry) []byte { return appendWaitingKey(nil, w) }
-
 // appendWaitingKey appends waiting/{class}\x00{rank}{job}\x00{exec}. The class names the queue, and
 // the rank orders it.
 func appendWaitingKey(key []byte, w WaitingEntry) []byte {

@@ -49,7 +49,8 @@ func staysOutOfBlocks(key, value []byte) bool {
 	return valuefile.IsLarge(key, len(value)) && isAttachmentKind(string(segmentOf(key)))
 }
 
-// LoadableBlocks calls fn with the records of Loadable that can be staged, in blocks for Stage.
+// LoadableBlocks calls fn with the records of Loadable that can be staged, in blocks for Stage. The logs of
+// format 5 have such blocks, without an index.
 func (r *Reader) LoadableBlocks(fn func(block []byte) error) error {
 	out := &blockWriter{emit: fn}
 	if err := r.eachOfKinds(isStagedKind, out.add); err != nil {

@@ -3,7 +3,7 @@ package agent
 import (
 	"bytes"
 	"context"
-	"io" //nolint:depguard // only to learn where slog's built-in handler writes
+	"io"
 	"log/slog"
 	"slices"
 )

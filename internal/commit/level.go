@@ -40,7 +40,7 @@ func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int
 	if highest.Level == 0 {
 		return nil, nil
 	}
-	if err := l.AwaitMembers(ctx, highest); err != nil {
+	if err := l.AwaitMembers(ctx, highest, LevelPatience); err != nil {
 		if all.Count > 1 && all.Job(at) != "" {
 			err = fmt.Errorf("job %s: %w", all.Job(at), err)
 		}
@@ -163,9 +163,9 @@ func (l *Log) checkMembers(n Need) error {
 // so shortly after a cluster starts or is upgraded.
 const LevelPatience = 5 * time.Second
 
-// AwaitMembers waits up to LevelPatience until all members know the level of a need, and then refuses the need.
-func (l *Log) AwaitMembers(ctx context.Context, n Need) error {
-	for deadline := time.Now().Add(LevelPatience); ; {
+// AwaitMembers waits for some time until all members know the level of a need, and then refuses the need.
+func (l *Log) AwaitMembers(ctx context.Context, n Need, patience time.Duration) error {
+	for deadline := time.Now().Add(patience); ; {
 		err := l.checkMembers(n)
 		if !errors.Is(err, errs.ErrInvalid) || time.Now().After(deadline) {
 			return err

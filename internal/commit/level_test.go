@@ -216,18 +216,19 @@ func TestRaiseOfALevelInUseCostsNoEntry(t *testing.T) {
 
 func TestCallWaitsUntilAMemberAnnouncesItsLevel(t *testing.T) {
 	withCluster(t, func(t *testing.T, f *fixture, _ *pipenet.Network) {
+		const patience = 20 * time.Second
 		need := Need{Level: next, Field: "Field"}
-		timed := func(work func(context.Context, Need) error, limit time.Duration) (time.Duration, error) {
+		timed := func(limit time.Duration) (time.Duration, error) {
 			ctx, cancel := context.WithTimeout(f.ctx, limit)
 			defer cancel()
 			began := time.Now()
-			err := work(ctx, need)
+			err := f.AwaitMembers(ctx, need, patience)
 			return time.Since(began).Truncate(100 * time.Millisecond), err
 		}
-		if took, err := timed(f.AwaitMembers, time.Second); took != time.Second || !errors.Is(err, context.DeadlineExceeded) {
+		if took, err := timed(time.Second); took != time.Second || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("with a short context: %v after %v", err, took)
 		}
-		if took, err := timed(f.AwaitMembers, time.Minute); took != LevelPatience || err == nil || !strings.Contains(err.Error(), `member "b" has not said yet`) {
+		if took, err := timed(time.Minute); took != patience || err == nil || !strings.Contains(err.Error(), `member "b" has not said yet`) {
 			t.Errorf("with a silent member: %v after %v", err, took)
 		}
 		must(t, f.checkMembers(Need{Level: f.node.Level()})) // a level in use needs no announcement
@@ -235,7 +236,7 @@ func TestCallWaitsUntilAMemberAnnouncesItsLevel(t *testing.T) {
 		time.AfterFunc(time.Second, func() {
 			_, _ = f.Propose(f.ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: &raftfsm.Open{Node: "b", Incarnation: 1, Features: next}}})
 		})
-		if took, err := timed(f.AwaitMembers, time.Minute); took != time.Second || err != nil {
+		if took, err := timed(time.Minute); took != time.Second || err != nil {
 			t.Errorf("with an announcement after a second: %v after %v", err, took)
 		}
 	})

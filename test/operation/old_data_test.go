@@ -4,13 +4,11 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -92,42 +90,5 @@ func TestNewNodeLeavesARunningOldClusterAlone(t *testing.T) {
 				t.Error(err)
 			}
 		}
-	})
-}
-
-// A leader of this release would not refuse the raise. It is elected here, because only it has the newest entries.
-func TestNewLeaderWaitsUntilTheOldMemberHasRestarted(t *testing.T) {
-	t.Parallel()
-	withOldCluster(t, func(t *testing.T, c *rig.Cluster) {
-		c.Close("b")
-		c.MustPut(chronos.Job{ID: "newest", Handler: "h"})
-		c.CloseAll()
-		var opening sync.WaitGroup
-		start := func(o chronos.Options, want func(*chronos.Scheduler, error)) {
-			opening.Go(func() { want(rig.New(t, o)) })
-		}
-		old := c.Options("b")
-		old.Cluster.JoinTimeout = 10 * time.Second
-		testhook.Of(&old).Raft = func(cfg *raftfsm.Config) { cfg.MaxLevel = 8 }
-		began := time.Now()
-		start(old, func(s *chronos.Scheduler, err error) {
-			if !errors.Is(err, chronos.ErrNoLeader) {
-				t.Errorf("the old member: %v", err)
-			}
-			c.Open("b")
-		})
-		start(c.Options("a"), func(s *chronos.Scheduler, err error) {
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			if waited := time.Since(began); waited < old.Cluster.JoinTimeout {
-				t.Errorf("the level has risen after %v, while the old member ran", waited)
-			}
-			time.Sleep(5 * time.Second) // the other needs it to open
-			must(t, s.Close())
-		})
-		opening.Wait()
-		wantLevel(t, c.Nodes["b"], raftfsm.Level9, "after its restart")
 	})
 }

@@ -242,7 +242,7 @@ func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Opti
 		var b *preparedBackup
 		err := backups.Retry(ctx, s.Logger, func() error {
 			return backups.Read(ctx, s.Store, f.Name, func(r io.Reader) (err error) {
-				b, err = s.prepareBackup(ctx, r, options)
+				b, err = s.prepareBackup(ctx, r, options, max(s.JoinTimeout, commit.LevelPatience))
 				return err
 			})
 		})

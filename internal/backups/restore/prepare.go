@@ -25,14 +25,18 @@ type preparedBackup struct {
 	stopped time.Time       // when its writer stopped cleanly, with this as its last backup; zero if unknown
 }
 
-// prepareBackup reads a backup into a temporary store, and brings it up to the present.
-func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, options Options) (*preparedBackup, error) {
+// prepareBackup reads a backup into a temporary store, and brings it up to the present. patience is for members that
+// have yet to say which feature level they know.
+func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, options Options, patience time.Duration) (*preparedBackup, error) {
 	scratch, err := rs.openScratch()
 	if err != nil {
 		return nil, err
 	}
 	b := &preparedBackup{scratch: scratch}
 	if err = b.read(ctx, r); err == nil {
+		err = rs.awaitBackupLevel(ctx, b.needs, patience)
+	}
+	if err == nil {
 		err = rs.bringToPresent(ctx, b, options)
 	}
 	if err != nil {
@@ -60,9 +64,6 @@ func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 
 // bringToPresent decides what becomes of the unfinished executions in a backup, and of the due times since.
 func (rs *Restorer) bringToPresent(ctx context.Context, b *preparedBackup, options Options) (err error) {
-	if err := rs.awaitBackupLevel(ctx, b.needs); err != nil {
-		return err
-	}
 	if err := raiseScratchLevel(b.scratch, max(rs.Commits.Node().Level(), b.needs.Level)); err != nil {
 		return errs.Translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
@@ -104,12 +105,12 @@ func (rs *Restorer) isMember(node string) bool {
 
 // awaitBackupLevel fails if this program, or another member of the cluster, is too old for the feature
 // level that a backup needs.
-func (rs *Restorer) awaitBackupLevel(ctx context.Context, n commit.Need) error {
+func (rs *Restorer) awaitBackupLevel(ctx context.Context, n commit.Need, patience time.Duration) error {
 	if supported := rs.Commits.Node().Knows(); n.Level > supported {
 		return fmt.Errorf("%w: the backup is of feature level %d, this program knows %d: upgrade the module "+
 			"github.com/chronos-go/chronos", errs.ErrConflict, n.Level, supported)
 	}
-	return rs.Commits.AwaitMembers(ctx, n)
+	return rs.Commits.AwaitMembers(ctx, n, patience)
 }
 
 // missedSinceBackup returns a callback for restoring the backup in scratch. For one job, the callback

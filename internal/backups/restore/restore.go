@@ -46,7 +46,7 @@ func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) erro
 		return err
 	}
 	sender := rs.newLoader(options)
-	backup, err := rs.prepareBackup(ctx, r, options)
+	backup, err := rs.prepareBackup(ctx, r, options, commit.LevelPatience)
 	if err != nil {
 		return err
 	}

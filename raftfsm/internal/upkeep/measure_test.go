@@ -85,7 +85,7 @@ func TestWhetherNewWorkIsAdmitted(t *testing.T) {
 				if c.briefShortage {
 					return 400 * mib
 				}
-				return 0 // an older leader reports none
+				return 0 // the leader has reported none
 			}
 			r := &Reading{state: space.State{Bytes: int64(c.bytes * mib)}}
 			f.survey.Store(nil)
