@@ -177,12 +177,9 @@ func (q *Query) selectsLeftOut(r *store.Reader, job, exec string, x *store.Execu
 	if q.NeverRan && (!store.NeverRan(x) || max(x.Due, x.RangeTo) < q.reaches) {
 		return false, nil
 	}
-	if n.Owed {
-		if isOwed, err := q.obligations.NeedsRepair(r, job, exec, x); !isOwed || err != nil {
-			return false, err
-		}
-	}
 	switch {
+	case n.Owed: // even if no redrive can run it, because only a dismissal ends its finding
+		return q.obligations.NeedsRepair(r, job, exec, x)
 	case n.Wanted && store.NeverRan(x):
 		obligation, err := q.obligations.Of(r, job, exec, x)
 		return obligation != store.Obligation_OBLIGATION_EXCUSED && store.WhyNoMakeUp(x) == "", err

@@ -186,3 +186,19 @@ func TestFailedStepHasItsError(t *testing.T) {
 		t.Error("no execution has kept its steps")
 	})
 }
+
+// The command and the dashboard set both when they dismiss what a finding counts. No redrive can run such work.
+func TestOwedWorkIsSelectedEvenIfItIsNotWanted(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		for id, other := range map[string]string{"c": "d", "d": "c"} {
+			r.MustPut(chronos.Job{ID: id, Labels: map[string]string{"is": id}, Follow: chronos.Follow{Labels: map[string]string{"is": other}}})
+		}
+		r.Start()
+		r.MustTrigger("c", chronos.TriggerRequest{})
+		time.Sleep(time.Minute)
+		wantCount(r, 0)(r.CountExecutions(r.Ctx, chronos.Query{NeverRan: true, Wanted: true}))
+		wantCount(r, 1)(r.DismissAll(r.Ctx, chronos.Query{NeverRan: true, Owed: true, Wanted: true}))
+	})
+}
