@@ -60,9 +60,11 @@ func (c *call) readBody(into any) error {
 	return c.checkFilterIn(into)
 }
 
-// checkUTF8 refuses a body that has, or names, another encoding.
+// checkUTF8 refuses a body that has, or names, another encoding. Some clients name ISO-8859-1 unasked, which means the same
+// as long as the body is ASCII.
 func checkUTF8(body []byte, charset string) error {
-	if !slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, strings.ToLower(charset)) {
+	namesOther := !slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, strings.ToLower(charset))
+	if namesOther && slices.ContainsFunc(body, func(b byte) bool { return b >= utf8.RuneSelf }) {
 		return problem{
 			Status: http.StatusUnsupportedMediaType, Code: codeMediaType,
 			Detail: fmt.Sprintf("the charset %.40q is not supported; encode the body as UTF-8, and send Content-Type: application/json", charset),

@@ -122,6 +122,7 @@ func TestBodiesAsSent(t *testing.T) {
 		for _, c := range []struct{ name, body, media, field, reason string }{
 			{"a byte-order mark", "\ufeff{\"definition\": {\"handler\": \"ok\", \"description\": \"M\u00fcller\"}}", "", "", ""},
 			{"UTF-8 that says so", `{"definition": {"handler": "ok", "description": "Müller"}}`, `application/json;charset="UTF-8"`, "", ""},
+			{"ASCII with a client's default label", `{"definition": {"handler": "ok", "description": "M\u00fcller"}}`, "application/json; charset=ISO-8859-1", "", ""},
 			{"ASCII that says so", `{"definition": {"handler": "ok", "description": "M\u00fcller"}}`, "application/json; charset=us-ascii", "", ""},
 			{"a name without its underscore", `{"definition": {"handler": "ok", "maxRuns": 1}}`, "", "definition.maxRuns", "is not a field of this call"},
 			{"UTF-16", "\xff\xfe{\x00}\x00", "", "body", "is not UTF-8 (at byte 0)"},
@@ -180,7 +181,7 @@ func TestNamesInAnotherCase(t *testing.T) {
 func TestOtherCharsetsAreRefused(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		for _, charset := range []string{"ISO-8859-1", "windows-1252", "utf-16"} {
-			p := r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "Content-Type", "application/json; charset="+charset).
+			p := r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok", "description": "Müller"}}`, "Content-Type", "application/json; charset="+charset).
 				problem(http.StatusUnsupportedMediaType, codeMediaType, "")
 			equal(t, "detail", p.Detail, `the charset "`+charset+`" is not supported; encode the body as UTF-8, and send Content-Type: application/json`)
 		}
