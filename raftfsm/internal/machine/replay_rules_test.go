@@ -24,6 +24,9 @@ func levelRules(t *testing.T) map[string]levelRule {
 		if !ok || block.Tok != token.CONST || !block.Lparen.IsValid() {
 			continue
 		}
+		if block.Specs[0].(*ast.ValueSpec).Names[0].Name == "level1" {
+			continue
+		}
 		level, err := strconv.Atoi(strings.Trim(strings.TrimPrefix(block.Doc.Text(), "The rules of feature level"), " .\n"))
 		if err != nil {
 			t.Fatal(err)
