@@ -25,7 +25,8 @@ type Finding struct {
 	// Error is the first KiB of the handler's error, if there is one.
 	Error string
 	// Selection selects the executions that Repair redrives or dismisses in bulk, so that you can list them or pass it to
-	// RedriveAll or DismissAll. It is nil if Repair does neither, or names a single execution.
+	// RedriveAll or DismissAll. If its Expired is true, the work is too late to run, and Repair dismisses it. Selection is
+	// nil if Repair does neither, or names a single execution.
 	Selection *Query
 }
 
@@ -115,6 +116,7 @@ func queryOfSelection(s *findings.Selection) *Query {
 	q := &Query{
 		Job: s.Job, Kind: s.Kind, NeverRan: s.NeverRan, Owed: s.Owed, Origin: Origin(s.Origin), EndedFrom: s.EndedFrom,
 		ErrorGroup: s.ErrorGroup, Expired: s.Expired, KeptSteps: s.KeptSteps,
+		Dismissed: new(false), Replaced: new(false), // neither needs a repair
 	}
 	for _, status := range s.Status {
 		q.Status = append(q.Status, Status(status))

@@ -266,7 +266,7 @@ type Query struct {
 	AwaitsRetry bool
 	// Owed selects what the findings count: work that has failed or never ran, and that no later run has made up for.
 	Owed bool
-	// Wanted leaves out what RedriveAll does not run: due times that were left out on purpose or that a backfill has
+	// Wanted leaves out the work that nobody wants any more: due times that were left out on purpose or that a backfill has
 	// covered, and the runs of a schedule that was removed or has ended before them. RedriveAll always adds it. With Owed,
 	// it has no effect.
 	Wanted bool

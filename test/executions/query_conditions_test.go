@@ -202,3 +202,29 @@ func TestOwedWorkIsSelectedEvenIfItIsNotWanted(t *testing.T) {
 		wantCount(r, 1)(r.DismissAll(r.Ctx, chronos.Query{NeverRan: true, Owed: true, Wanted: true}))
 	})
 }
+
+func TestSelectionOfAFindingHasOnlyWhatItCounts(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{Parallel: 2})
+		r.Start()
+		add := func(req chronos.TriggerRequest) string {
+			req.Payload = []byte("x")
+			defer time.Sleep(time.Second)
+			return r.MustTrigger("job", req).ID
+		}
+		add(chronos.TriggerRequest{})
+		add(chronos.TriggerRequest{})
+		wantCount(r, 1)(r.DismissAll(r.Ctx, chronos.Query{ID: add(chronos.TriggerRequest{})}))
+		add(chronos.TriggerRequest{Group: "edited"})
+		add(chronos.TriggerRequest{Group: "edited", Replace: true, At: time.Now().Add(time.Hour)})
+		time.Sleep(10 * time.Minute)
+		found, err := r.Findings(r.Ctx)
+		if err != nil || len(found) != 1 || found[0].Selection == nil {
+			r.T.Fatalf("%+v, %v", found, err)
+		}
+		wantCount(r, 2)(r.CountExecutions(r.Ctx, *found[0].Selection))
+		wantCount(r, 2)(r.RedriveAll(r.Ctx, *found[0].Selection))
+	})
+}
