@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/troubles"
@@ -24,7 +25,7 @@ func (w *terminal) statusFindings(flags ...string) (found []chronos.Finding) {
 	for _, f := range o.Findings {
 		found = append(found, chronos.Finding{
 			Code: chronos.FindingCode(f.Code), Severity: chronos.Severity(f.Severity), Subject: chronos.Subject(f.Subject), Since: f.Since,
-			Text: f.Text, Repair: f.Do, Error: f.Error,
+			Text: f.Text, Repair: f.Do, Error: f.Error, OnList: f.OnList,
 		})
 	}
 	return found
@@ -35,15 +36,23 @@ func (w *terminal) agreedFindings(s *troubles.Service) []chronos.Finding {
 	w.t.Helper()
 	found, err := s.Findings(s.Ctx)
 	s.Must(err)
-	var route struct{ Items []chronos.Finding }
+	var route struct{ Items []apijson.Finding }
 	a := &api{client: &http.Client{Transport: w.transport}, base: "http://host/chronos/api/v1"}
 	s.Must(a.get(s.Ctx, "/findings", &route))
+	var onRoute []chronos.Finding
+	for _, f := range route.Items {
+		onRoute = append(onRoute, chronos.Finding{
+			Code: chronos.FindingCode(f.Code), Severity: chronos.Severity(f.Severity), Subject: chronos.Subject(f.Subject), Since: f.Since,
+			Text: f.Text, Repair: f.Repair, Error: f.Error, OnList: f.OnList,
+		})
+	}
 	same := func(a, b chronos.Finding) bool {
+		b.Selection = nil // the route has it in another form, which the tests of chronoshttp check
 		a.Since = a.Since.UTC()
 		b.Since = b.Since.UTC()
 		return a == b
 	}
-	for source, shown := range map[string][]chronos.Finding{"route": route.Items, "command": w.statusFindings()} {
+	for source, shown := range map[string][]chronos.Finding{"route": onRoute, "command": w.statusFindings()} {
 		if !slices.EqualFunc(shown, found, same) {
 			w.t.Errorf("the %s has %+v, and the call %+v", source, shown, found)
 		}

@@ -218,12 +218,12 @@ var writeCalls = []writeCall{
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.Erase(ctx, "")) },
 	},
 	{
-		name: "DeleteWith that erases", refusal: chronos.ErrNotFound,
+		name: "DeleteWith that erases", refusal: chronos.ErrConflict,
 		call: func(ctx context.Context, f *fixture) error {
 			return f.DeleteWith(ctx, f.id("job"), chronos.DeleteOptions{Erase: true})
 		},
 		refused: func(ctx context.Context, f *fixture) error {
-			return f.DeleteWith(ctx, f.id("none"), chronos.DeleteOptions{Erase: true})
+			return f.DeleteWith(ctx, f.id("job"), chronos.DeleteOptions{Erase: true, Version: 1})
 		},
 	},
 	{
