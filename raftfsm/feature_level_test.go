@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -45,6 +46,27 @@ func TestLostStateKeepsTheWayBack(t *testing.T) {
 		noError(t, n.RaiseDue(t.Context()))
 		if n.Level() != Level {
 			t.Errorf("level %d", n.Level())
+		}
+	})
+}
+
+func TestNextLevelWaitsForEachMember(t *testing.T) {
+	inCluster(t, "a b", func(cfg *Config) { cfg.MaxLevel, cfg.RollbackPeriod = Level+1, time.Second }, func(t *testing.T, c *trio) {
+		a := c.nodes["a"]
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if a.AwaitFirstLevel(ctx); ctx.Err() == nil || a.Level() != Level {
+			t.Errorf("before the other founder has announced its level: level %d, %v", a.Level(), ctx.Err())
+		}
+		_, err := a.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: "b", Incarnation: 1, Features: Level}}}})
+		noError(t, err)
+		before := a.st.Index()
+		for range 2 {
+			noError(t, a.RaiseDue(t.Context()))
+			time.Sleep(2 * time.Second)
+		}
+		if commands := commandsAfter(t, a, before); len(commands) > 0 {
+			t.Errorf("beside a member of the previous release, it has committed %v", commands)
 		}
 	})
 }

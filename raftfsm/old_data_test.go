@@ -102,30 +102,14 @@ func (c *trio) await(name string, outcome <-chan opened) {
 	c.nodes[name] = o.node
 }
 
-// Nobody has answered the new node's first question.
-func TestOldMajorityThatStartsLaterGoesOn(t *testing.T) {
-	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
-		c.close()
-		a := c.startAside("a", Level)
-		time.Sleep(time.Second)
-		c.start("b", "c")
-		if o := <-a; !errors.Is(o.err, ErrOldMember) {
-			t.Errorf("the new node: %v", o.err)
-		}
-		fill(t, c.nodes["b"], 5, 10)
-		if level := c.nodes["b"].Level(); level != 8 {
-			t.Errorf("level %d", level)
-		}
-	})
-}
-
-// The new node wins the election, because only it has the newest entries.
+// Nobody answers the new node's first question. It then wins the election, because only it has the newest entries.
 func TestElectedNewNodeLetsTheOldMemberLeadUntilItsRestart(t *testing.T) {
 	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
 		c.stop("b")
 		fill(t, c.nodes["a"], 5, 10)
 		c.close()
 		a := c.startAside("a", Level)
+		time.Sleep(time.Second)
 		began := time.Now()
 		c.await("b", c.startAside("b", 8))
 		if took, level := time.Since(began), c.nodes["b"].Level(); took > 10*time.Second || level != 8 {
@@ -136,6 +120,20 @@ func TestElectedNewNodeLetsTheOldMemberLeadUntilItsRestart(t *testing.T) {
 		c.await("a", a)
 		if level := c.nodes["a"].Level(); level != Level9 {
 			t.Errorf("level %d after the restart of the old member", level)
+		}
+	})
+}
+
+func TestStartWithoutOldDataRaisesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(t, t.TempDir())
+		n := mustOpen(t, cfg)
+		before := n.st.Index()
+		noError(t, n.Close())
+		n = mustOpen(t, cfg)
+		defer n.Close()
+		if commands := commandsAfter(t, n, before); len(commands) > 0 {
+			t.Errorf("the second start has committed %v", commands)
 		}
 	})
 }
