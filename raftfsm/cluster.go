@@ -250,11 +250,13 @@ func (n *Node) awaitCluster() error {
 			_ = n.sleep(n.starting, n.cfg.Cluster.heartbeat())
 			continue
 		}
-		if errors.Is(joinErr, errTooFewAnswers) { // each question makes a connection
-			_ = n.sleep(n.starting, 50*time.Millisecond)
+		progress := n.st.Index()
+		if errors.Is(joinErr, errTooFewAnswers) {
+			progress = stall.applied                     // further entries bring this node no nearer to the raise
+			_ = n.sleep(n.starting, 50*time.Millisecond) // each question makes a connection
 		}
 		stall.exclude(n.raftStreams.TimeReceiving())
-		stalled := stall.observe(n.st.Index())
+		stalled := stall.observe(progress)
 		if stalled > n.cfg.StartTimeout {
 			return n.startTimeoutError(stall.applied, joinErr)
 		}

@@ -1,8 +1,10 @@
 package raftfsm
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,6 +136,25 @@ func TestStartWithoutOldDataRaisesNothing(t *testing.T) {
 		defer n.Close()
 		if commands := commandsAfter(t, n, before); len(commands) > 0 {
 			t.Errorf("the second start has committed %v", commands)
+		}
+	})
+}
+
+// The leader keeps sending entries, which must not prolong the start for ever.
+func TestStartEndsIfNoMajorityAnswersTheSurvey(t *testing.T) {
+	inCluster(t, "a b c", func(cfg *Config) { cfg.MaxLevel = 8 }, func(t *testing.T, c *trio) {
+		c.stop("a")
+		c.change = func(cfg *Config) {
+			cfg.Cluster.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("blocked") }
+		}
+		a := c.startAside("a", Level)
+		for i := range 60 {
+			time.Sleep(time.Second)
+			fill(t, c.nodes["b"], 5+i, 6+i)
+		}
+		waited := len(a) == 0
+		if o := <-a; waited || !errors.Is(o.err, ErrNoLeader) || !errors.Is(o.err, errTooFewAnswers) {
+			t.Errorf("still waiting after a minute: %t; OpenNode: %v", waited, o.err)
 		}
 	})
 }
