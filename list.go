@@ -267,8 +267,8 @@ type Query struct {
 	// Owed selects what the findings count: work that has failed or never ran, and that no later run has made up for.
 	Owed bool
 	// Wanted leaves out the work that nobody wants any more: due times that were left out on purpose or that a backfill has
-	// covered, and the runs of a schedule that was removed or has ended before them. RedriveAll always adds it. With Owed,
-	// it has no effect.
+	// covered, and the runs of a schedule that was removed or has ended before them. It also leaves out what no
+	// redrive can run, such as the end of a cycle of followers. RedriveAll always adds it. With Owed, it has no effect.
 	Wanted bool
 	// KeptSteps selects the executions that have failed again after a redrive that has kept the errors of their failed
 	// steps. Only a redrive with RedriveOptions.FailedSteps repeats those steps.

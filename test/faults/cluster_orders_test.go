@@ -168,17 +168,6 @@ func (c *child) countBackfilled(job string, a *answer) error {
 	return nil
 }
 
-// countRetries adds to a.Count the number of executions of a job that wait for a further attempt.
-func (c *child) countRetries(ctx context.Context, job string, a *answer) error {
-	for x, err := range c.scheduler.Executions(ctx, chronos.Query{Job: job}) {
-		if err != nil {
-			return err
-		}
-		a.Count += btoi(x.Status == chronos.StatusPending && len(x.Attempts) > 0)
-	}
-	return nil
-}
-
 // profile writes a profile of ten seconds of this process's processor time.
 func profile(path string) error {
 	f, err := os.Create(path)

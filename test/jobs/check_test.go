@@ -79,9 +79,7 @@ func TestDeleteOfAVersion(t *testing.T) {
 }
 
 // It takes all that a job has unfinished with it, in as many steps as that takes.
-//
-//nolint:staticcheck // the deprecated call keeps working
-func TestDeleteIfUnfinished(t *testing.T) {
+func TestDeleteOfAVersionWithUnfinishedWork(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		job := r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("00:00:01")), Overlap: chronos.OverlapAllowAll})
