@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.27.0
 
-require github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
+require github.com/chronos-go/chronos v0.0.0-20270108193555-15ca1feac9e8
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	filippo.io/age v1.4.0
-	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
+	github.com/chronos-go/chronos v0.0.0-20270108193555-15ca1feac9e8
 )
 
 require (
