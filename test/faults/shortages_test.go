@@ -29,17 +29,23 @@ func TestShortages(t *testing.T) {
 		t.Skip("make shortages-ci runs it")
 	}
 	t.Parallel()
-	cfg := configIn(scratch(t), random(t))
-	cfg.Mode, cfg.Items = modeShortages, *shortageItems
-	err := start(t, cfg).wait(time.Hour)
-	log, _ := os.ReadFile(cfg.Log)
-	if err != nil {
-		t.Fatalf("%v\n%s", err, log[max(len(log)-8_000, 0):])
+	const tries = 8 // in a short run, chance decides whether a shortage meets a compaction
+	rng := random(t)
+	for range tries {
+		cfg := configIn(scratch(t), rng)
+		cfg.Mode, cfg.Items = modeShortages, *shortageItems
+		err := start(t, cfg).wait(time.Hour)
+		log, _ := os.ReadFile(cfg.Log)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, log[max(len(log)-8_000, 0):])
+		}
+		checkNotRebuilt(t, cfg)
+		if strings.Contains(string(log), "a compaction has failed") {
+			return
+		}
+		t.Log("no shortage has met a compaction; trying again")
 	}
-	checkNotRebuilt(t, cfg)
-	if !strings.Contains(string(log), "a compaction has failed") {
-		t.Error("no shortage has met a compaction: this test proves nothing")
-	}
+	t.Error("no shortage has met a compaction: this test proves nothing")
 }
 
 // takeDescriptors takes all descriptors for moments until ctx ends. In between it leaves a few, or all.
