@@ -24,7 +24,7 @@ func TestBusyAfterTheInstant(t *testing.T) {
 		}
 		defer func() { _ = st.Close() }()
 		due := time.Now().UnixNano()
-		tx := st.Begin()
+		tx := beginIndexed(t, st)
 		err = errors.Join(
 			tx.PutJob("j", &store.Job{Generation: 1, Version: 1, Definition: &store.Definition{Schedule: "@every 1h", Handler: "h"}}),
 			tx.PutSchedule("j", &store.Schedule{Generation: 1, NextDue: due}),
@@ -79,4 +79,16 @@ func TestFireOmitsRunEndedDuringRecall(t *testing.T) {
 			}
 		}
 	})
+}
+
+// beginIndexed begins a transaction in which an empty state has all its indexes, as on an open node. Otherwise the
+// planner's indexer would propose commands, too.
+func beginIndexed(t *testing.T, st *store.Store) *store.Tx {
+	t.Helper()
+	tx := st.Begin()
+	_, err := tx.ExtendQueryIndex(1, 1, nil)
+	if err := errors.Join(err, tx.PutKinds(&store.Kinds{Complete: true})); err != nil {
+		t.Fatal(err)
+	}
+	return tx
 }

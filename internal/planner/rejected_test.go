@@ -24,7 +24,7 @@ func TestRejectedFire(t *testing.T) {
 		}
 		defer func() { _ = st.Close() }()
 		start := time.Now()
-		tx := st.Begin()
+		tx := beginIndexed(t, st)
 		for _, job := range []string{"bad", "good"} {
 			err = errors.Join(err,
 				tx.PutJob(job, &store.Job{Generation: 1, Version: 1, Definition: &store.Definition{Schedule: "@every 1h", Handler: "h"}}),
