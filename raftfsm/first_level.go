@@ -65,8 +65,8 @@ func (n *Node) SettleFirstLevel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if wasUndecided := n.upgradeTimer.noteFirstContent(restores, n.Level(), store.NeverUsed(n.st.Applied())); !wasUndecided {
-		return nil
+	if !n.upgradeTimer.noteFirstContent(restores, n.Level(), store.NeverUsed(n.st.Applied())) {
+		return nil // it is settled already
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.EntryTimeout)
 	defer cancel()

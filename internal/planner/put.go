@@ -71,7 +71,7 @@ func (d *DueTimes) dueAfterEdit(job string, def *store.Definition, sched *schedu
 		}
 	}
 	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
-	if mayRun := !hasMissed || !maxRunsUsedUp(def, old.State); mayRun {
+	if !hasMissed || !maxRunsUsedUp(def, old.State) { // otherwise MaxRuns forbids the late runs
 		if d.IsMove(job, def, old) {
 			return d.dueAfterMove(job, sched, old, now)
 		}
