@@ -35,7 +35,7 @@ func checkRowsAreNarrow(t *testing.T, cases []story.Case, rows []intention) {
 	}
 }
 
-// damageEachRun expects that rows which explain a case no longer do so if one of its changed runs goes wrong.
+// damageEachRun damages each changed run of a case in turn, and expects that the rows then fail to explain the case.
 func damageEachRun(t *testing.T, c story.Case, rows []intention) {
 	agreesAfter := func(damage func(*story.JobOutcome)) bool {
 		damaged := c

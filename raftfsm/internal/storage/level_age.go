@@ -71,7 +71,7 @@ func (r *recovery) skipRollbackPeriod() error {
 }
 
 // resetLevelAgeAfterRollback removes level.json if this node last ran a release with a lower feature level. The file
-// says for how long all members have supported the newest features without a break, which is then no longer true.
+// says for how long all members have supported the newest features without a break, and a rollback is such a break.
 func (r *recovery) resetLevelAgeAfterRollback() error {
 	if !r.lastRanOlderRelease() {
 		return nil
