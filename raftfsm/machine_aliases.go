@@ -13,8 +13,9 @@ import (
 
 // The feature levels.
 const (
-	Level9 = command.Level9 // that of the last release, and the lowest at which a node runs
-	Level  = command.Level  // the highest that this program knows
+	Level9  = command.Level9  // that of the last release, and the lowest at which a node runs
+	Level10 = command.Level10 // the one that this release adds
+	Level   = command.Level   // the highest that this program knows
 )
 
 // ErrLevel means that only a newer program knows a state or a command.

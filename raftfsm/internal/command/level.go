@@ -19,14 +19,17 @@ import (
 //	7      value files, limits for payload memory, schedules of groups, longer leases for starved nodes
 //	8      shed history, due times that must still run, members with a full disk
 //	9      work that expires, an item's own limits, appended steps, compressed tables and entries
+//	10     items that are work, pauses that hold every attempt and keep what is owed
 //
 // Only the state machine knows the levels below Level9, because it replays old logs (replay_rules.go). A node raises
 // older data to Level9 when it opens. A call that needs a higher level raises it first (internal/commit).
 const (
 	// Level9 is the level of the last release, and the lowest at which a node runs.
 	Level9 uint32 = 9
+	// Level10 is the level that this release adds.
+	Level10 uint32 = 10
 	// Level is the highest level that this program knows.
-	Level = Level9
+	Level = Level10
 )
 
 // ErrLevel means that only a newer program knows a state or a command.

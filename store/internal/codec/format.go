@@ -16,7 +16,7 @@ const (
 	// CompressedFormat is the first format, and so the first feature level, whose tables may be compressed.
 	CompressedFormat = 9
 	// NewestFormat is the newest format that this build reads.
-	NewestFormat = 9
+	NewestFormat = 10
 )
 
 // CheckFormat returns ErrFormat if a newer build wrote the data, because its records may have
