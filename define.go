@@ -30,7 +30,7 @@ import (
 // A failure is not retried, and a due time is skipped while the previous run is unfinished. After an outage, the last missed
 // due time runs late. For other policies, use [Define], of which Func is the short form.
 func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) error) {
-	d := &definedJob{job: Job{ID: id, Schedule: schedule}, place: placeOfCall()}
+	d := &definedJob{job: Job{ID: id, Schedule: schedule}, place: placeOfCall(), hasNoFields: true}
 	if fn == nil {
 		d.mistake = invalid("fn", "is nil")
 	}
@@ -103,7 +103,7 @@ func defineAt[T any](place string, s *Scheduler, job Job, fn func(context.Contex
 	job.Labels = maps.Clone(job.Labels)
 	job.Placement.Labels = maps.Clone(job.Placement.Labels)
 	job.Follow.Labels = maps.Clone(job.Follow.Labels)
-	d := &definedJob{job: job, place: place}
+	d := &definedJob{job: job, place: place, hasNoFields: typedjson.HasNoFields(reflect.TypeFor[T]())}
 	if err := typedjson.CheckType(reflect.TypeFor[T]()); err != nil {
 		d.mistake = invalid("payload", "%v", err)
 	}
@@ -245,6 +245,8 @@ type definedJob struct {
 	place   string       // file and line of the call
 	mistake error        // in the call itself; fixed once the job is in the list
 	entry   roster.Entry // of a call without a mistake
+
+	hasNoFields bool // the type of its payload has none
 
 	refusal  error // why the stored state does not allow the job; definitions.mu guards it
 	declared atomic.Bool
@@ -428,6 +430,14 @@ func (l *definitions) has(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.byID[id] != nil
+}
+
+// hasNoFields reports whether a call names a job whose payload can say nothing.
+func (l *definitions) hasNoFields(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := l.byID[id]
+	return d != nil && d.hasNoFields
 }
 
 // refuse notes why the stored state does not allow a job.

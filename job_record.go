@@ -77,6 +77,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.HasTriggerOverlap = true
 		def.TriggerOverlap, _ = storedValue(overlapNames, j.TriggerOverlap)
 	}
+	def.SkipIsChosen = j.Overlap == OverlapSkip && skipNeedsChoice(def)
 	if overlap == store.Overlap_OVERLAP_BUFFER_ALL || j.TriggerOverlap == OverlapBufferAll {
 		def.BufferMax = int64(cmp.Or(j.BufferMax, bufferMax))
 	}
@@ -92,6 +93,11 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.Payload = nil
 	}
 	return def
+}
+
+// skipNeedsChoice reports whether a job skips work if its program has written OverlapSkip, and not if that is the default.
+func skipNeedsChoice(def *store.Definition) bool {
+	return def.Overlap == store.Overlap_OVERLAP_SKIP && def.Schedule == "" && !def.HasTriggerOverlap
 }
 
 // definitionReplacing returns the definition of a valid job that replaces a stored one. It fails if
@@ -187,7 +193,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int(r.MaxLost),
 		}
 	}
-	if def.QueueLateRuns {
+	if def.QueueLateRuns || (skipNeedsChoice(def) && !def.SkipIsChosen) {
 		j.Overlap = "" // a Put would take OverlapSkip for a choice
 	}
 	if def.HasTriggerOverlap {

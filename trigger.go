@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -118,9 +119,10 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	req = completed[0]
 	o, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) {
-		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx)), nil
+		cmd := s.triggerCommand(c, id, completed[0], s.now().UnixNano(), s.traceOf(ctx))
+		s.markImpliedPayload(cmd.GetTrigger(), req.Payload)
+		return cmd, nil
 	}})
 	if errors.Is(err, ErrConflict) {
 		err = cmp.Or(s.refuseRetired(id), err) // it names the owner, and what to do
@@ -178,6 +180,13 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 		body.RepeatsSince = max(1, now-int64(age)-int64(repeatMargin))
 	}
 	return &raftfsm.Command{Id: unique[:], Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}
+}
+
+// markImpliedPayload notes in a trigger if its payload says nothing: the caller has passed none, or {} for a type without
+// fields. A node that lacks the job's type takes {} for work, which is never lost.
+func (s *Scheduler) markImpliedPayload(t *raftfsm.Trigger, passed []byte) {
+	saysNothing := passed == nil || (string(bytes.TrimSpace(passed)) == "{}" && s.defined.hasNoFields(t.Job))
+	t.PayloadIsImplied = t.HasPayload && saysNothing && s.node.Level() >= raftfsm.Level10
 }
 
 // check refuses options that are too long or not valid.
@@ -311,7 +320,7 @@ const (
 	partMaxTriggers = 400
 	partMaxBytes    = 256 << 10
 	// triggerBytes is the most that the command of a trigger has besides the texts of its caller.
-	triggerBytes = 176
+	triggerBytes = 180
 
 	// answerPatience is how long TriggerAll still waits for the answer to a part after its context has
 	// ended. Without the answer, it could not say what is stored.
@@ -357,7 +366,12 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		part = part[:partLength(part, sharedBytes)]
-		stored, err := s.triggerPart(patient, c.Part(), job, part, now, trace)
+		partCall := c.Part()
+		stored, err := triggerPart(patient, partCall, len(part), func(i int) *raftfsm.Command {
+			cmd := s.triggerCommand(partCall, job, part[i], now(), trace)
+			s.markImpliedPayload(cmd.GetTrigger(), rest[i].Payload)
+			return cmd
+		})
 		out = s.appendTriggered(out, job, stored, cmp.Or(c.Scope.Bounds, &bridge.Bounds{}))
 		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
@@ -389,16 +403,14 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 }
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
-func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
-	outcomes := make([]commit.Outcome, len(part))
-	answered := make([]bool, len(part))
+func triggerPart(ctx context.Context, c *commit.Call, count int, command func(i int) *raftfsm.Command) ([]commit.Outcome, error) {
+	outcomes := make([]commit.Outcome, count)
+	answered := make([]bool, count)
 	stored := 0
 	err := c.CommitEach(ctx, commit.Changes{
-		Count: len(part),
-		Job:   func(int) string { return "" },
-		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-			return s.triggerCommand(c, job, part[i], now(), trace), nil
-		},
+		Count:   count,
+		Job:     func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(i), nil },
 		Done: func(i int, o commit.Outcome) error {
 			answered[i] = true
 			if o.Err == nil {

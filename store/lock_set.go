@@ -156,7 +156,7 @@ const NoPreviousSuccess = "0"
 
 // ActiveOf derives the Active record of an active or buffered execution.
 func ActiveOf(x *Execution) *Active {
-	a := &Active{Grouped: x.Group != "" || x.InPlainGroup, LockMode: x.LockMode}
+	a := &Active{Grouped: x.Group != "" || x.InPlainGroup || x.GaveUpTurn, LockMode: x.LockMode}
 	if x.Wait == Wait_WAIT_ASSIGNED {
 		a.Node = x.Node
 		a.Incarnation = x.Incarnation

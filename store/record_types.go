@@ -188,6 +188,8 @@ type (
 	Changed = record.Changed
 	// Obligation says what it means if a due time, or a run after another job, does not take place.
 	Obligation = record.Obligation
+	// Redriven says how an execution was last asked to run again.
+	Redriven = record.Redriven
 	// Origin says what created an execution.
 	Origin = record.Origin
 	// Wait says why an unfinished execution does not run.
@@ -270,6 +272,13 @@ const (
 	Obligation_OBLIGATION_OPTIONAL = record.Obligation_OBLIGATION_OPTIONAL
 	Obligation_OBLIGATION_OWED     = record.Obligation_OBLIGATION_OWED
 	Obligation_OBLIGATION_EXCUSED  = record.Obligation_OBLIGATION_EXCUSED
+)
+
+// The values of Redriven.
+const (
+	Redriven_REDRIVEN_NONE    = record.Redriven_REDRIVEN_NONE
+	Redriven_REDRIVEN_BY_ID   = record.Redriven_REDRIVEN_BY_ID
+	Redriven_REDRIVEN_IN_BULK = record.Redriven_REDRIVEN_IN_BULK
 )
 
 // The values of Origin.

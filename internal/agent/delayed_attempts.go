@@ -30,7 +30,8 @@ func deadlineOf(def *store.Definition, x *store.Execution) int64 {
 	if within := def.Retry.GetMaxElapsed(); within > 0 && x.FirstStart != 0 {
 		return x.FirstStart + within
 	}
-	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 || x.KeptForRedrive { // a redrive asks for a late run
+	asksForLateRun := x.KeptForRedrive || x.Origin == store.Origin_ORIGIN_BACKFILL
+	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 || asksForLateRun {
 		return 0
 	}
 	return x.ReadyAt + def.StartDeadline

@@ -90,6 +90,12 @@ func CheckType(t reflect.Type) error {
 	return nil
 }
 
+// HasNoFields reports whether a type is a struct without fields, or points to one.
+func HasNoFields(t reflect.Type) bool {
+	t = pointedTo(t)
+	return t.Kind() == reflect.Struct && t.NumField() == 0
+}
+
 // pointedTo returns the type that a pointer type points to, and any other type as it is.
 func pointedTo(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {

@@ -10,12 +10,14 @@
 package command
 
 import (
-	store "github.com/chronos-go/chronos/store"
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+
+	store "github.com/chronos-go/chronos/store"
 )
 
 const (
@@ -1788,10 +1790,11 @@ type Trigger struct {
 	RepeatsSince int64        `protobuf:"varint,27,opt,name=repeats_since,json=repeatsSince,proto3" json:"repeats_since,omitempty"` // with temporary_key: an earlier command may have stored the key from this time on; 0 = none has
 	Unique       bool         `protobuf:"varint,28,opt,name=unique,proto3" json:"unique,omitempty"`                                 // an unfinished execution of its group is the answer, if there is one; from feature level 7 on
 	// From feature level 9 on.
-	MaxAttempts   int32 `protobuf:"varint,29,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"` // 0 = the job's
-	Timeout       int64 `protobuf:"varint,30,opt,name=timeout,proto3" json:"timeout,omitempty"`                            // 0 = the job's
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MaxAttempts      int32 `protobuf:"varint,29,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`                  // 0 = the job's
+	Timeout          int64 `protobuf:"varint,30,opt,name=timeout,proto3" json:"timeout,omitempty"`                                             // 0 = the job's
+	PayloadIsImplied bool  `protobuf:"varint,31,opt,name=payload_is_implied,json=payloadIsImplied,proto3" json:"payload_is_implied,omitempty"` // it is that of the group's schedule, or {} for a type without fields. From feature level 10 on
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Trigger) Reset() {
@@ -1941,6 +1944,13 @@ func (x *Trigger) GetTimeout() int64 {
 		return x.Timeout
 	}
 	return 0
+}
+
+func (x *Trigger) GetPayloadIsImplied() bool {
+	if x != nil {
+		return x.PayloadIsImplied
+	}
+	return false
 }
 
 // PauseGroup keeps all executions of a group from their next attempt. From feature level 6 on.
@@ -6175,7 +6185,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0epaused_through\x18\f \x01(\x03R\rpausedThrough\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\x87\x04\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb5\x04\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -6195,7 +6205,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\rrepeats_since\x18\x1b \x01(\x03R\frepeatsSince\x12\x16\n" +
 	"\x06unique\x18\x1c \x01(\bR\x06unique\x12!\n" +
 	"\fmax_attempts\x18\x1d \x01(\x05R\vmaxAttempts\x12\x18\n" +
-	"\atimeout\x18\x1e \x01(\x03R\atimeout\"4\n" +
+	"\atimeout\x18\x1e \x01(\x03R\atimeout\x12,\n" +
+	"\x12payload_is_implied\x18\x1f \x01(\bR\x10payloadIsImplied\"4\n" +
 	"\n" +
 	"PauseGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +

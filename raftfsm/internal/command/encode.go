@@ -116,6 +116,7 @@ func (e *encoder) trigger(c *Trigger) {
 	e.flag(28, c.Unique)
 	e.number(29, uint64(c.MaxAttempts))
 	e.number(30, uint64(c.Timeout))
+	e.flag(31, c.PayloadIsImplied)
 	e.end(start)
 }
 

@@ -135,6 +135,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	}
 	x.Attempts = store.AttemptNumber(x) + 1
+	e.discountPauses(job, x)
 	x.NotAhead = false
 	x.AssignedFor = never
 	if job.definition().Retry.GetMaxElapsed() > 0 && e.interruptionsBeginDeadline() { // a lost attempt reports no start

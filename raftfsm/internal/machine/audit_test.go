@@ -548,7 +548,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	default:
 		return fmt.Errorf("%s is unfinished and waits for nothing", exec)
 	}
-	if !isGrouped(x) { // auditGroups counts those
+	if !isGrouped(x) && !x.GaveUpTurn { // auditGroups counts those
 		c.active++
 		c.on[x.Target] = true
 	}

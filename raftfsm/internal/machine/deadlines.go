@@ -13,26 +13,53 @@ import (
 // Only the start deadline is also an obstacle (before_start.go). An execution that misses the other has failed, which
 // may pause its job, and that must not happen while an entry goes through the queues.
 
-// startDeadlineOf returns the last time for the first attempt of an execution, or never. The redrive of a trigger that
-// never ran has none: it asks for a late run.
-func startDeadlineOf(job *jobState, x *store.Execution) int64 {
-	if within := job.definition().StartDeadline; within > 0 && !wasAttempted(x) && !x.KeptForRedrive {
+// startDeadlineOf returns the last time for the first attempt of an execution, or never.
+func (e *entry) startDeadlineOf(job *jobState, x *store.Execution) int64 {
+	if within := job.definition().StartDeadline; within > 0 && !wasAttempted(x) && !e.asksForLateRun(x) {
 		return x.ReadyAt + within
 	}
 	return never
 }
 
-// retryDeadlineOf returns the last time for a further attempt of an execution, or never.
+// asksForLateRun reports whether x is a backfill, or the redrive of work that never ran.
+func (e *entry) asksForLateRun(x *store.Execution) bool {
+	return x.KeptForRedrive || (x.Origin == store.Origin_ORIGIN_BACKFILL && e.follows(backfillsHaveNoDeadline))
+}
+
+// retryDeadlineOf returns the last time for a further attempt of an execution, or never. During a pause, that is not known.
 func (e *entry) retryDeadlineOf(job *jobState, x *store.Execution) int64 {
-	if within := job.definitionOrNil().GetRetry().GetMaxElapsed(); within > 0 && x.FirstStart != never && e.follows(retriesHaveDeadline) {
-		return x.FirstStart + within
+	within := job.definitionOrNil().GetRetry().GetMaxElapsed()
+	if within == 0 || x.FirstStart == never || !e.follows(retriesHaveDeadline) || (job.state.Paused && e.follows(pausesStopRetryDeadline)) {
+		return never
 	}
-	return never
+	return x.FirstStart + within + e.timePausedSince(job, x)
+}
+
+// timePaused returns the length of all pauses of a job so far. A resume cannot visit the retries that wait, so each of them
+// subtracts the value that it has noted.
+func (e *entry) timePaused(job *jobState) int64 {
+	if job.state.Paused && e.follows(pausesStopRetryDeadline) {
+		return job.state.PausedFor + max(e.now-job.state.PausedAt, 0)
+	}
+	return job.state.PausedFor
+}
+
+// timePausedSince returns for how long pauses have stopped the retry deadline of x.
+func (e *entry) timePausedSince(job *jobState, x *store.Execution) int64 {
+	return max(e.timePaused(job)-x.PausedBefore, 0)
+}
+
+// discountPauses moves the beginning of the retry deadline, from which the node of the next attempt counts.
+func (e *entry) discountPauses(job *jobState, x *store.Execution) {
+	if paused := e.timePausedSince(job, x); paused > 0 && x.FirstStart != never {
+		x.FirstStart += paused
+		x.PausedBefore += paused
+	}
 }
 
 // deadlineOf returns the last time for the next attempt of an execution, or never.
 func (e *entry) deadlineOf(job *jobState, x *store.Execution) int64 {
-	return cmp.Or(startDeadlineOf(job, x), e.retryDeadlineOf(job, x))
+	return cmp.Or(e.startDeadlineOf(job, x), e.retryDeadlineOf(job, x))
 }
 
 // isPast reports whether a time is too late for a deadline.
@@ -43,10 +70,13 @@ func (e *entry) pastStartDeadline(job *jobState, x *store.Execution) bool {
 	return x.FirstStart == never && isPast(x.DeadlineAt, e.now) && !e.hasMoreTime(job, x)
 }
 
-// hasMoreTime reports whether an edit has lifted the deadline with which an execution began to wait, or has moved it
-// into the future.
+// hasMoreTime reports whether an edit, a pause or a new feature level has lifted the deadline with which an execution
+// began to wait, or has moved it into the future.
 func (e *entry) hasMoreTime(job *jobState, x *store.Execution) bool {
-	if job.deletedSince(x) || x.Version == job.version() || !e.follows(newestCallSetsDeadline) {
+	wasEdited := x.Version != job.version() && e.follows(newestCallSetsDeadline)
+	wasPaused := x.FirstStart != never && e.timePaused(job) > 0
+	isBackfill := x.Origin == store.Origin_ORIGIN_BACKFILL && e.follows(backfillsHaveNoDeadline)
+	if job.deletedSince(x) || (!wasEdited && !wasPaused && !isBackfill) {
 		return false
 	}
 	present := e.deadlineOf(job, x)

@@ -10,10 +10,11 @@ import (
 
 // endExecution ends an execution, and starts what waited for it. The caller saves the job.
 func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
+	expiredInPause := reason == store.Reason_REASON_EXPIRED && job.state.Paused && e.follows(expiryInPausePausesNothing)
 	if err := e.endWithoutStartingNext(job, exec, x, status, reason); err != nil {
 		return err
 	}
-	if job.exists() && failed(status) && !x.Superseded { // a superseded execution needs no repair
+	if job.exists() && failed(status) && !x.Superseded && !expiredInPause { // a superseded execution needs no repair
 		if err := e.pauseAfterFailure(job, exec); err != nil {
 			return err
 		}

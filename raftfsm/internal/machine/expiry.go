@@ -111,38 +111,6 @@ func (e *entry) isAboutToExpire(job *jobState, x *store.Execution) bool {
 	return isExpiredAt(job, x, e.now+1)
 }
 
-// standsInWay reports whether an overlap policy may refuse a new execution because of an older one. A running attempt
-// counts although it has expired. But a late run follows an outage, which the attempt's node may not have survived.
-func (e *entry) standsInWay(job *jobState, older, x *store.Execution) bool {
-	isLateRun := x.Origin == store.Origin_ORIGIN_SCHEDULE && e.now > x.Due+second
-	return !e.isAboutToExpire(job, older) || (older.Wait == onNode && !isLateRun)
-}
-
-// fitsBehindExpired reports whether at most limit executions stand in the way of a new one, if expired ones do not
-// count. Call it before an overlap policy refuses x, which then waits instead.
-func (e *entry) fitsBehindExpired(job *jobState, x *store.Execution, limit int) (fits bool, err error) {
-	if job.definition().Expires == 0 {
-		return false, nil
-	}
-	var inWay, passed int
-	count := func(older ledgerRecord) bool {
-		if e.standsInWay(job, older.x, x) {
-			inWay++
-		} else {
-			passed++
-		}
-		return inWay <= limit
-	}
-	if isGrouped(x) {
-		err = e.eachOfFirstMembers(groupOf(job, x), count, store.ActiveList, store.LineList)
-	} else {
-		err = e.eachActiveOrBuffered(job, passedMax, func(exec string, older *store.Execution) bool {
-			return isGrouped(older) || !mayShareNode(x.Target, older.Target) || count(ledgerRecord{exec, older})
-		})
-	}
-	return inWay <= limit && passed > 0, err
-}
-
 // eachOfFirstMembers calls fn with the first passedMax executions in each of some lists of a group, until it returns false.
 func (e *entry) eachOfFirstMembers(id store.GroupID, fn func(ledgerRecord) bool, lists ...store.GroupList) error {
 	g, err := e.loadGroup(id)

@@ -186,8 +186,23 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if !c.Snooze {
 		e.observed.CountRetry(job.kind())
 	}
+	x.PausedBefore = e.timePaused(job) // no pause has held this attempt
 	e.reportRetry(job, c.Execution, x)
+	if c.Sleep && e.sleepsOutOfTurn(job, x) {
+		return e.sleepOutOfTurn(job, c.Execution, x, c.RetryAt)
+	}
 	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)
+}
+
+// sleepOutOfTurn has an execution sleep until a time, and starts what has waited for it.
+func (e *entry) sleepOutOfTurn(job *jobState, exec string, x *store.Execution, until int64) error {
+	if err := e.giveUpTurn(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.waitForReadyTime(job, exec, x, until); err != nil {
+		return err
+	}
+	return e.startNextAfterEnd(job, boundToNode(x))
 }
 
 // reportRetry reports that an execution is going to wait for a retry, and whether others wait behind it.
@@ -199,13 +214,13 @@ func (e *entry) reportRetry(job *jobState, exec string, x *store.Execution) {
 // retryBlocksOthers reports whether executions without a group wait for the turn or the slot that x keeps until
 // its retry.
 func (e *entry) retryBlocksOthers(job *jobState, x *store.Execution) bool {
-	if isGrouped(x) {
+	if isGrouped(x) || x.Sleeping {
 		return false
 	}
 	if len(job.state.Buffer) > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 {
 		return true
 	}
-	return job.state.Active > 1 && !x.Sleeping && e.m.hasWaiters(keyOfSlot(x))
+	return job.state.Active > 1 && e.m.hasWaiters(keyOfSlot(x))
 }
 
 // cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not

@@ -16,9 +16,8 @@ import (
 // When that has its node, the next one takes its place at the end of the queue. So groups take turns,
 // however long their lines are.
 //
-// A pause of the job holds the contender, and with it the line. A held contender makes way for a retry that the
-// pause lets through. A paused group has no contender (pause_group.go), nor has one that waits for its rate
-// (group_rates.go).
+// A pause of the job holds the contender, and with it the line. A paused group has no contender (pause_group.go), nor has
+// one that waits for its rate (group_rates.go).
 //
 // Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
 // So between commands, a group without a contender has nothing that may start, unless a sweep is under
@@ -212,10 +211,8 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 	case others == 0:
 	case x.IsReplacement && policy != store.Overlap_OVERLAP_CANCEL_OTHER && policy != store.Overlap_OVERLAP_TERMINATE_OTHER:
 		// The executions that x has superseded are not retried, so x must not be skipped because of them.
-	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
-		return e.skipUnlessBehindExpired(job, exec, x, policy)
-	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
-		return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
+	case mayRefuse(policy) && others > uint64(allowedAhead(def, policy)):
+		return e.refuseOrWait(job, exec, x, policy)
 	case policy == store.Overlap_OVERLAP_CANCEL_OTHER:
 		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepCancel}, &store.GroupSweep{})
 	case policy == store.Overlap_OVERLAP_TERMINATE_OTHER:
@@ -359,7 +356,8 @@ func (e *entry) returnContenderIf(job *jobState, g groupState, inWay func(*store
 	return e.waitInGroup(job, c.exec, c.x)
 }
 
-// letRetryPassHeld has a held contender make way for the first retry of its group, if that may start.
+// letRetryPassHeld has a held contender make way for the first retry of its group, if that may start,
+// as only below feature level 10.
 func (e *entry) letRetryPassHeld(job *jobState, g groupState) error {
 	if !job.state.Paused || g.Retries == 0 {
 		return nil

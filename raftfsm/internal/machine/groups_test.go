@@ -147,6 +147,12 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 	if isUnfinished(x) && (x.PausedGroup != 0 || x.UnsuccessfulPosition != 0 || shouldHaveEnded) {
 		return fmt.Errorf("%s is unfinished: %v", exec, x)
 	}
+	if x.GaveUpTurn {
+		a.active[job]++
+		if isGrouped(x) || x.Slot != "" || (x.Wait != waitsForResume && !x.Sleeping) {
+			return fmt.Errorf("%s has given up its turn: %v", exec, x)
+		}
+	}
 	if !isGrouped(x) || !isUnfinished(x) {
 		return nil
 	}

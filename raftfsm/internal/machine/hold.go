@@ -1,14 +1,18 @@
 package machine
 
-import "github.com/chronos-go/chronos/store"
+import (
+	"cmp"
+
+	"github.com/chronos-go/chronos/store"
+)
 
 // A pause does not look for the executions that it holds, because a job may have 100,000 waiting. Each
 // is stopped at the moment when it would otherwise get a slot or a node. It then gives up its slot, and
 // waits in the job's queue of held executions, oldest first. After the resume, that queue is released in
 // bounded steps.
 //
-// A held execution usually stops being active, so that the triggers which a pause lets through do not
-// overlap with it. One that others must not overtake stays active (keepsTurnWhileHeld).
+// What a pause lets through must not wait behind a held execution. So that stops being active, or gives up its turn if
+// it has started. A member of a group stays active, and keeps the others of its group behind it (staysActiveWhileHeld).
 
 // heldQueuePrefix begins the name of the queue of a job's held executions.
 const heldQueuePrefix = "held:"
@@ -22,21 +26,56 @@ func heldEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // pauseHolds reports whether the pause of a job keeps an execution from its next attempt.
 func (e *entry) pauseHolds(job *jobState, x *store.Execution) bool {
-	return job.state.Paused && e.follows(pauseHoldsWork) && job.pauseHoldsAttempt(x, store.HasStarted(x))
+	return job.state.Paused && e.follows(pauseHoldsWork) && e.pauseHoldsAttempt(job, x, store.HasStarted(x))
 }
 
 // pauseHoldsAttempt reports whether a paused job holds an attempt of x. isRepeated is false for the first attempt.
-func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool {
+func (e *entry) pauseHoldsAttempt(job *jobState, x *store.Execution, isRepeated bool) bool {
 	st := job.state
 	followsSleep := store.WokenFrom(x) != 0 // it begins new work at a set time, like a trigger with a time
 	precedesSelfPause := st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause
 	if st.PauseHoldsAll || followsSleep || precedesSelfPause {
 		return true
 	}
-	if isRepeated {
-		return false
+	def := job.definitionOrNil()
+	isAlwaysHeld := isTimedTrigger(x) || isGrouped(x) || runsInParallel(def, x) || x.Origin == store.Origin_ORIGIN_FOLLOW
+	if !e.follows(pauseHoldsEveryAttempt) {
+		return isAlwaysHeld && !isRepeated
 	}
-	return isTimedTrigger(x) || isGrouped(x) || runsInParallel(job.definitionOrNil(), x) || x.Origin == store.Origin_ORIGIN_FOLLOW
+	return isAlwaysHeld || isRepeated || !isAskedForByHand(def, x)
+}
+
+// isAskedForByHand reports whether x is a run by hand, a backfill, or redriven by its ID. With these, an operator tries a
+// repair before the job goes on.
+func isAskedForByHand(def *store.Definition, x *store.Execution) bool {
+	if x.Redriven != store.Redriven_REDRIVEN_NONE {
+		return x.Redriven == store.Redriven_REDRIVEN_BY_ID
+	}
+	return x.Origin == store.Origin_ORIGIN_BACKFILL || isRunByHand(def, x)
+}
+
+// noteRedriven notes how an execution is asked to run again.
+func (e *entry) noteRedriven(x *store.Execution, inBulk bool) {
+	switch {
+	case !e.follows(pauseHoldsEveryAttempt):
+	case inBulk:
+		x.Redriven = store.Redriven_REDRIVEN_IN_BULK
+	default:
+		x.Redriven = store.Redriven_REDRIVEN_BY_ID
+	}
+}
+
+// isHeldOutOfTurn reports whether an execution that has started gives up its turn while a pause holds it. It keeps the turn
+// if a newer one is to end it, or to run beside it.
+func (e *entry) isHeldOutOfTurn(job *jobState, x *store.Execution) bool {
+	return !isGrouped(x) && !x.GaveUpTurn && !ignoresOrEndsOthers(overlapOf(job.definition(), x)) && e.follows(pauseHoldsEveryAttempt)
+}
+
+// keepPlaceInLine lets a retry that gives up its turn rank before the executions that have waited behind it.
+func keepPlaceInLine(x *store.Execution) {
+	if store.WokenFrom(x) == 0 {
+		x.ReadyAt = min(x.ReadyAt, cmp.Or(x.TriggerTime, x.Due))
+	}
 }
 
 // holdEarlierWork has a job that pauses itself hold all executions that it has now. A sequence number distinguishes
@@ -121,7 +160,9 @@ func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 		return err
 	}
 	switch {
-	case keepsTurnWhileHeld(x):
+	case x.GaveUpTurn:
+		return e.moveToJobQueue(job, exec, x)
+	case staysActiveWhileHeld(x):
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	case overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL:
 		return e.startAfterWaiting(job, exec, x)

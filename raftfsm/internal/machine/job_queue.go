@@ -144,8 +144,7 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered *store.Execution) error
 // ignoresOrEndsOthers reports whether an execution with this policy runs next to the job's others, or ends
 // them.
 func ignoresOrEndsOthers(policy store.Overlap) bool {
-	return policy == store.Overlap_OVERLAP_ALLOW_ALL || policy == store.Overlap_OVERLAP_CANCEL_OTHER ||
-		policy == store.Overlap_OVERLAP_TERMINATE_OTHER
+	return policy == store.Overlap_OVERLAP_ALLOW_ALL || endsOthers(policy)
 }
 
 // startOlderQueued starts the first execution in a queue of the job, if it was ready before readyAt and

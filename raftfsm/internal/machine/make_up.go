@@ -58,6 +58,7 @@ func (e *entry) makeUpInPlace(job *jobState, c *command.MakeUp, one ledgerRecord
 		return nil, err
 	}
 	x.KeptForRedrive = true
+	e.noteRedriven(x, c.InBulk)
 	e.setPriority(x, job.definition())
 	res, err := e.runAgain(job, &command.Redrive{Job: job.id, Execution: one.exec}, x)
 	if res.GetChanged() {
@@ -139,7 +140,9 @@ func (e *entry) runPart(s series, c *command.MakeUp, one ledgerRecord, part rang
 	res := &command.Result{Status: store.Status_STATUS_PENDING, Changed: true}
 	for _, due := range part.due {
 		newExecution := func() *store.Execution {
-			return e.asLateRun(job, &store.Execution{Generation: job.generation(), Group: s.group, Due: due, RedrivenUnder: redrivenUnder}, one.x)
+			x := &store.Execution{Generation: job.generation(), Group: s.group, Due: due, RedrivenUnder: redrivenUnder}
+			e.noteRedriven(x, c.InBulk)
+			return e.asLateRun(job, x, one.x)
 		}
 		keys, created, err := e.createExecutions(job, s.keyOf(due), newExecution, noPayload)
 		if err != nil {

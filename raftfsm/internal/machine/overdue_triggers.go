@@ -47,7 +47,7 @@ func (e *entry) keepsOrderOfJob(job *jobState, c *command.Trigger) bool {
 	if runsInParallel(def, x) {
 		return true
 	}
-	passesPause := job.state.Paused && !job.state.PauseHoldsAll
+	passesPause := job.state.Paused && !job.state.PauseHoldsAll && (isRunByHand(def, x) || !e.follows(pauseHoldsEveryAttempt))
 	return usesJobQueue(def, x) && !passesPause
 }
 

@@ -42,7 +42,7 @@ const bufferDefault = 1_000
 // the overlap policy it starts, waits, ends as skipped, or ends the others.
 func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) error {
 	def := job.definition()
-	if def.StartDeadline > 0 && !x.KeptForRedrive { // see startDeadlineOf
+	if def.StartDeadline > 0 && !e.asksForLateRun(x) {
 		x.DeadlineAt = x.ReadyAt + def.StartDeadline
 		if e.now > x.DeadlineAt {
 			return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
@@ -79,37 +79,19 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	switch overlap {
 	case store.Overlap_OVERLAP_BUFFER_ONE:
 		if job.countBuffered(x.Target) > 0 {
-			return e.skipUnlessBehindExpired(job, exec, x, overlap)
+			return e.refuseOrWait(job, exec, x, overlap)
 		}
 		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_BUFFER_ALL:
 		if job.bufferIsFull(x.Target) {
-			return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
+			return e.refuseOrWait(job, exec, x, overlap)
 		}
 		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
 		return e.preemptOthers(job, exec, x, overlap)
 	default:
-		return e.skipUnlessBehindExpired(job, exec, x, overlap)
+		return e.refuseOrWait(job, exec, x, overlap)
 	}
-}
-
-// skipUnlessBehindExpired ends a new execution for which OverlapSkip or OverlapBufferOne has no room. If expired ones
-// take that room, it waits for their end instead.
-func (e *entry) skipUnlessBehindExpired(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
-	allowedAhead := 0
-	if policy == store.Overlap_OVERLAP_BUFFER_ONE {
-		allowedAhead = 1
-	}
-	switch fits, err := e.fitsBehindExpired(job, x, allowedAhead); {
-	case err != nil:
-		return err
-	case fits && isGrouped(x):
-		return e.joinGroup(job, exec, x)
-	case fits && len(job.state.Buffer) < bufferDefault:
-		return e.waitInBuffer(job, exec, x)
-	}
-	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 }
 
 // bufferIsFull reports whether a job may buffer no further execution for boundNode ("" for any). The
@@ -141,11 +123,13 @@ func queueUnlessOverlapping(job *jobState, x *store.Execution) {
 }
 
 // triggerOverlapOf returns the overlap policy that a job gives to the trigger x. A trigger with a start
-// time is queued while the job is busy, unless overlaps are allowed.
+// time is queued while the job is busy, unless overlaps are allowed. For other work, see noteIfWorkWaits.
 func triggerOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	overlap := def.Overlap
 	if def.HasTriggerOverlap {
 		overlap = def.TriggerOverlap
+	} else if x.WaitsForTurn && mayRefuse(overlap) {
+		overlap = store.Overlap_OVERLAP_QUEUE
 	}
 	if isTimedTrigger(x) && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 		return store.Overlap_OVERLAP_QUEUE

@@ -220,6 +220,7 @@ func (e *entry) clearPause(job *jobState) error {
 	if err := e.setPauseEnd(job, never); err != nil {
 		return err
 	}
+	job.state.PausedFor = e.timePaused(job)
 	job.state.Paused = false
 	job.state.PausedDue = 0
 	job.state.PausedAt = 0

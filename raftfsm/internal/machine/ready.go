@@ -63,6 +63,8 @@ func (e *entry) endDelay(job *jobState, exec string, x *store.Execution, missed 
 		err = e.endExpired(job, exec, x)
 	case isPast(e.retryDeadlineOf(job, x), e.now):
 		err = e.endAtDeadline(job, exec, x)
+	case x.GaveUpTurn:
+		err = e.moveToJobQueue(job, exec, x)
 	default:
 		err = e.assignOrQueue(job, exec, x)
 	}

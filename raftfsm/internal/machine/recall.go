@@ -39,7 +39,7 @@ func (e *entry) recallHeld(job *jobState) error {
 	}
 	return e.recallForPause(job, func(x *store.Execution) bool {
 		isRepeated := x.Attempts > x.AttemptsBeforeRedrive+1
-		return !isFreshRunDueAfter(x, never) && job.pauseHoldsAttempt(x, isRepeated)
+		return !isFreshRunDueAfter(x, never) && e.pauseHoldsAttempt(job, x, isRepeated)
 	})
 }
 

@@ -25,6 +25,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if x.RedrivenUnder, err = e.redrivenUnder(job, x, c.Queue); err != nil {
 		return nil, err
 	}
+	e.noteRedriven(x, c.Queue)
 	return e.runAgain(job, c, x)
 }
 
@@ -238,7 +239,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.EndedAt = 0
 	x.ReadyAt = e.now
 	if e.follows(newestCallSetsDeadline) {
-		x.DeadlineAt = startDeadlineOf(job, x)
+		x.DeadlineAt = e.startDeadlineOf(job, x)
 	}
 	return nil
 }

@@ -216,6 +216,8 @@ func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *s
 	x.Overlap = c.Overlap
 	x.MaxAttempts = c.MaxAttempts
 	x.Timeout = c.Timeout
+	x.PayloadIsImplied = c.PayloadIsImplied
+	e.noteIfWorkWaits(job, x)
 	x.Actor = e.cmd.Actor
 	x.Note = e.cmd.Note
 	x.Trace = c.Trace

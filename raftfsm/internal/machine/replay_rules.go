@@ -299,6 +299,24 @@ const (
 	lostParentsHaveGroups
 )
 
+// The rules of feature level 10.
+const (
+	// Work waits for its turn, unless an overlap policy was chosen for items.
+	workIsNotSkipped = levelRule(command.Level10*rulesPerLevel + iota)
+	// A due time waits behind work and backfills, and a late one also behind what the outage has held up.
+	runsWaitBehindOtherWork
+	// An item without a group gives up its turn while it sleeps.
+	sleepersGiveUpTurn
+	// A pause holds every attempt but the first of a run by hand, a backfill or a redrive by ID.
+	pauseHoldsEveryAttempt
+	// The time of a job's pauses does not count toward Retry.MaxElapsed.
+	pausesStopRetryDeadline
+	// An execution that expires during its job's pause pauses neither the job nor its group.
+	expiryInPausePausesNothing
+	// A backfill has no start deadline.
+	backfillsHaveNoDeadline
+)
+
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)

@@ -67,7 +67,7 @@ func (e *entry) requeueEarlier(job *jobState, exec string, x *store.Execution, b
 	case waitsInJobQueue:
 		return e.waitInJobQueue(job, exec, x)
 	case waitsForResume:
-		if !keepsTurnWhileHeld(x) { // waitForResume expects an active execution
+		if !staysActiveWhileHeld(x) { // waitForResume expects an active execution
 			e.activate(job, x)
 		}
 		return e.waitForResume(job, exec, x)

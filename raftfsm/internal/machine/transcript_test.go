@@ -358,8 +358,12 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_SkipRun{SkipRun: &command.SkipRun{Job: job, Due: p.at(a, "due")}}}
 	case "trigger":
 		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{
-			Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at"),
+			Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at"), HasPayload: a["data"] != "", Payload: []byte(a["data"]),
 			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"), Unique: a["unique"] == "yes",
+		}}}
+	case "backfill":
+		return &command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{
+			Job: job, Id: a["id"], Due: []int64{p.at(a, "run")}, HasOverlap: true, Overlap: store.Overlap_OVERLAP_QUEUE,
 		}}}
 	case "start":
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}

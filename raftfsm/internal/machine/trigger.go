@@ -105,12 +105,14 @@ func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []strin
 
 // newTriggered returns the execution of a trigger.
 func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution {
-	return &store.Execution{
+	x := &store.Execution{
 		Generation: job.generation(), Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Group: c.Group, Actor: e.cmd.Actor, Note: e.cmd.Note, Trace: c.Trace, IsReplacement: c.Replace && e.follows(replaceReachesStarted),
-		KeysAreTemporary: c.TemporaryKey, MaxAttempts: c.MaxAttempts, Timeout: c.Timeout,
+		KeysAreTemporary: c.TemporaryKey, MaxAttempts: c.MaxAttempts, Timeout: c.Timeout, PayloadIsImplied: c.PayloadIsImplied,
 	}
+	e.noteIfWorkWaits(job, x)
+	return x
 }
 
 // triggerLater creates an execution that waits for a time. If the job is paused, it waits for the resume.
@@ -348,6 +350,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, FormerKey: formerKey, Group: x.Group, Actor: x.Actor, Note: x.Note, Trace: x.Trace,
 			IsReplacement: x.IsReplacement, KeysAreTemporary: x.KeysAreTemporary, TriggeredUnder: x.TriggeredUnder,
 			ReplacedAt: x.ReplacedAt, IgnoresExpiry: x.IgnoresExpiry, MaxAttempts: x.MaxAttempts, Timeout: x.Timeout,
+			PayloadIsImplied: x.PayloadIsImplied, WaitsForTurn: x.WaitsForTurn,
 		}
 	}
 	copyPayload := func(exec string) error {

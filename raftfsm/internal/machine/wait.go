@@ -16,7 +16,7 @@ import (
 //	waitsInJobQueue       the job's queue "turn:"              Queued           no            no
 //	  with a group        the group's line                     Queued           no            no
 //	waitsForResume        the job's queue "held:"              Queued           no            no
-//	  keepsTurnWhileHeld  the same                             Active           yes           no
+//	  started, or grouped the same                             Active           yes           no
 //	waitsForReadyTime     the due index                        Active           yes           unless grouped, sleeping or stranded
 //	waitsForGroupTurn     the group's retries                  Active           yes           no
 //	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
@@ -24,7 +24,8 @@ import (
 //	onNode                the node's load                      Active           yes           yes
 //	  on standby          none                                 Active           yes           no
 //
-// For an execution with a group, Active stands for ActiveGrouped. Only this file sets Execution.Wait and changes
+// For an execution with a group, Active stands for ActiveGrouped. So it does for one that has given up its turn, in
+// waitsForResume or for a sleep; that goes on to the job's queue. Only this file sets Execution.Wait and changes
 // these counts. Each list has one function that enters it, and stopWaiting leaves all of them. In between, an
 // execution is inTransit, which is never stored: its caller has it enter the next state, or ends it. It stays
 // active or not, until activate or deactivate changes that.
@@ -72,12 +73,13 @@ func inActiveIndex(x *store.Execution) bool {
 // isInLine reports whether an execution waits in the line of its group.
 func isInLine(x *store.Execution) bool { return x.Wait == waitsInJobQueue && isGrouped(x) }
 
-// keepsTurnWhileHeld reports whether a held execution stays active. It does if it has a group or has started, so
-// that the executions which wait behind it cannot overtake it.
-func keepsTurnWhileHeld(x *store.Execution) bool { return isGrouped(x) || store.HasStarted(x) }
+// staysActiveWhileHeld reports whether a held execution stays active. It does if it has a group or has started.
+func staysActiveWhileHeld(x *store.Execution) bool { return isGrouped(x) || store.HasStarted(x) }
 
 // isHeldAside reports whether an execution is held, and not active meanwhile.
-func isHeldAside(x *store.Execution) bool { return x.Wait == waitsForResume && !keepsTurnWhileHeld(x) }
+func isHeldAside(x *store.Execution) bool {
+	return x.Wait == waitsForResume && !staysActiveWhileHeld(x)
+}
 
 // canMissDeadline reports whether the planner ends an execution in this state at its deadline.
 func canMissDeadline(state store.Wait) bool {
@@ -177,11 +179,15 @@ func (e *entry) waitInLine(job *jobState, g groupState, exec string, x *store.Ex
 
 // waitForResume has an active execution wait for the end of its job's pause.
 func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (err error) {
-	if keepsTurnWhileHeld(x) {
-		err = e.releaseSlot(x)
-	} else {
+	switch {
+	case !staysActiveWhileHeld(x):
 		job.state.Queued++
 		err = e.deactivate(job, exec, x)
+	case e.isHeldOutOfTurn(job, x):
+		keepPlaceInLine(x)
+		err = e.giveUpTurn(job, exec, x)
+	default:
+		err = e.releaseSlot(x)
 	}
 	if err != nil {
 		return err
@@ -190,7 +196,7 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x))
 	}
 	clearQueuePosition(x)
-	x.DeadlineAt = startDeadlineOf(job, x)
+	x.DeadlineAt = e.startDeadlineOf(job, x)
 	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
 		return err
 	}
@@ -290,7 +296,7 @@ func (e *entry) enqueueForNode(job *jobState, exec string, x *store.Execution, q
 // enqueue adds an execution to the queue for a node or at a concurrency key.
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
 	setQueuePosition(x, queue, e.rankOf(job, x))
-	x.DeadlineAt = startDeadlineOf(job, x)
+	x.DeadlineAt = e.startDeadlineOf(job, x)
 	// An execution that waits for its own node takes no room from the job's executions on other nodes.
 	hasSlotForAnyNode := keyOfSlot(x) != "" && !boundToNode(x)
 	x.PastLimit = e.hasLimit(job) && (state == waitsAtKey || hasSlotForAnyNode)
@@ -351,7 +357,7 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 		job.uncountQueuedRetry(x)
 		return e.deleteFromQueue(jobQueueEntry(job.id, exec, x))
 	case waitsForResume:
-		if !keepsTurnWhileHeld(x) {
+		if !staysActiveWhileHeld(x) {
 			job.state.Queued--
 		}
 		return e.deleteFromQueue(heldEntry(job.id, exec, x))
@@ -522,8 +528,22 @@ func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error
 	if isGrouped(x) {
 		return e.changeGroup(job, x, func(g groupState) error { return e.deactivateInGroup(job, g, exec, x) })
 	}
-	job.state.Active--
+	if x.GaveUpTurn {
+		job.state.ActiveGrouped--
+	} else {
+		job.state.Active--
+	}
+	x.GaveUpTurn = false
 	return e.removeFromActiveIndex(job, exec, x)
+}
+
+// giveUpTurn lets the others of a job start although an active execution without a group is unfinished. Like a member of a
+// group, it stays in the active index, and blocks none of them. It must be in transit.
+func (e *entry) giveUpTurn(job *jobState, exec string, x *store.Execution) error {
+	err := e.deactivate(job, exec, x)
+	x.GaveUpTurn = true
+	job.state.ActiveGrouped++
+	return err
 }
 
 // deactivateInGroup stops counting an execution as active, in its job and in its group. The execution must have no

@@ -11,11 +11,12 @@
 package record
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -542,6 +543,56 @@ func (Wait) EnumDescriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{7}
 }
 
+// Redriven says how an execution was last asked to run again. From feature level 10 on.
+type Redriven int32
+
+const (
+	Redriven_REDRIVEN_NONE    Redriven = 0
+	Redriven_REDRIVEN_BY_ID   Redriven = 1
+	Redriven_REDRIVEN_IN_BULK Redriven = 2
+)
+
+// Enum value maps for Redriven.
+var (
+	Redriven_name = map[int32]string{
+		0: "REDRIVEN_NONE",
+		1: "REDRIVEN_BY_ID",
+		2: "REDRIVEN_IN_BULK",
+	}
+	Redriven_value = map[string]int32{
+		"REDRIVEN_NONE":    0,
+		"REDRIVEN_BY_ID":   1,
+		"REDRIVEN_IN_BULK": 2,
+	}
+)
+
+func (x Redriven) Enum() *Redriven {
+	p := new(Redriven)
+	*p = x
+	return p
+}
+
+func (x Redriven) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Redriven) Descriptor() protoreflect.EnumDescriptor {
+	return file_store_record_proto_enumTypes[8].Descriptor()
+}
+
+func (Redriven) Type() protoreflect.EnumType {
+	return &file_store_record_proto_enumTypes[8]
+}
+
+func (x Redriven) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Redriven.Descriptor instead.
+func (Redriven) EnumDescriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{8}
+}
+
 // Obligation says what it means if a due time, or a run after another job, does not take place. From feature level 8 on.
 type Obligation int32
 
@@ -579,11 +630,11 @@ func (x Obligation) String() string {
 }
 
 func (Obligation) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[8].Descriptor()
+	return file_store_record_proto_enumTypes[9].Descriptor()
 }
 
 func (Obligation) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[8]
+	return &file_store_record_proto_enumTypes[9]
 }
 
 func (x Obligation) Number() protoreflect.EnumNumber {
@@ -592,7 +643,7 @@ func (x Obligation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Obligation.Descriptor instead.
 func (Obligation) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{8}
+	return file_store_record_proto_rawDescGZIP(), []int{9}
 }
 
 // NotableKind says what a Notable is about.
@@ -681,11 +732,11 @@ func (x NotableKind) String() string {
 }
 
 func (NotableKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[9].Descriptor()
+	return file_store_record_proto_enumTypes[10].Descriptor()
 }
 
 func (NotableKind) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[9]
+	return &file_store_record_proto_enumTypes[10]
 }
 
 func (x NotableKind) Number() protoreflect.EnumNumber {
@@ -694,7 +745,7 @@ func (x NotableKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotableKind.Descriptor instead.
 func (NotableKind) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{9}
+	return file_store_record_proto_rawDescGZIP(), []int{10}
 }
 
 // Changed says what happened to a job.
@@ -734,11 +785,11 @@ func (x Changed) String() string {
 }
 
 func (Changed) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[10].Descriptor()
+	return file_store_record_proto_enumTypes[11].Descriptor()
 }
 
 func (Changed) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[10]
+	return &file_store_record_proto_enumTypes[11]
 }
 
 func (x Changed) Number() protoreflect.EnumNumber {
@@ -747,7 +798,7 @@ func (x Changed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Changed.Descriptor instead.
 func (Changed) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{10}
+	return file_store_record_proto_rawDescGZIP(), []int{11}
 }
 
 // From feature level 6 on, each attempt on a node has a lock on its job, which the pages of locks/ list.
@@ -784,11 +835,11 @@ func (x LockMode) String() string {
 }
 
 func (LockMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[11].Descriptor()
+	return file_store_record_proto_enumTypes[12].Descriptor()
 }
 
 func (LockMode) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[11]
+	return &file_store_record_proto_enumTypes[12]
 }
 
 func (x LockMode) Number() protoreflect.EnumNumber {
@@ -797,7 +848,7 @@ func (x LockMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockMode.Descriptor instead.
 func (LockMode) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{12}
 }
 
 // Definition is a job as the program put it: everything that a version keeps.
@@ -853,7 +904,10 @@ type Definition struct {
 	QueueLateRuns bool  `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
 	RatePerGroup  int64 `protobuf:"varint,95,opt,name=rate_per_group,json=ratePerGroup,proto3" json:"rate_per_group,omitempty"`    // at most so many attempts of one named group start within rate_period; 0 = unlimited
 	// From feature level 9 on.
-	Expires       int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
+	Expires int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
+	// The job has no schedule and no trigger_overlap, and its program has written OVERLAP_SKIP. It acts from feature level 10
+	// on, but is stored at any level, so that the job keeps its meaning when the level rises. Older nodes keep it unread.
+	SkipIsChosen  bool `protobuf:"varint,97,opt,name=skip_is_chosen,json=skipIsChosen,proto3" json:"skip_is_chosen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1194,6 +1248,13 @@ func (x *Definition) GetExpires() int64 {
 		return x.Expires
 	}
 	return 0
+}
+
+func (x *Definition) GetSkipIsChosen() bool {
+	if x != nil {
+		return x.SkipIsChosen
+	}
+	return false
 }
 
 // Follow says after which executions of other jobs a job runs.
@@ -1904,6 +1965,7 @@ type Schedule struct {
 	SelfPausedFrom  int64  `protobuf:"varint,280,opt,name=self_paused_from,json=selfPausedFrom,proto3" json:"self_paused_from,omitempty"`    // from this time on, only its failures keep the job paused; 0 = a request does, or may
 	KeptResultBytes uint64 `protobuf:"varint,281,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"` // of this generation's records in owed/
 	DroppedResults  string `protobuf:"bytes,282,opt,name=dropped_results,json=droppedResults,proto3" json:"dropped_results,omitempty"`       // execution key of the newest record with parents_dropped
+	PausedFor       int64  `protobuf:"varint,310,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`                     // the length of all its pauses that have ended. From feature level 10 on
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2433,6 +2495,13 @@ func (x *Schedule) GetDroppedResults() string {
 		return x.DroppedResults
 	}
 	return ""
+}
+
+func (x *Schedule) GetPausedFor() int64 {
+	if x != nil {
+		return x.PausedFor
+	}
+	return 0
 }
 
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
@@ -3065,8 +3134,14 @@ type Execution struct {
 	IgnoresExpiry      bool   `protobuf:"varint,302,opt,name=ignores_expiry,json=ignoresExpiry,proto3" json:"ignores_expiry,omitempty"`                  // it was redriven while the job had expires
 	MaxAttempts        int32  `protobuf:"varint,303,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`                        // of its trigger, in place of the job's; 0 = none
 	Timeout            int64  `protobuf:"varint,304,opt,name=timeout,proto3" json:"timeout,omitempty"`                                                   // likewise
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// From feature level 10 on.
+	PayloadIsImplied bool     `protobuf:"varint,310,opt,name=payload_is_implied,json=payloadIsImplied,proto3" json:"payload_is_implied,omitempty"` // as in its trigger
+	WaitsForTurn     bool     `protobuf:"varint,311,opt,name=waits_for_turn,json=waitsForTurn,proto3" json:"waits_for_turn,omitempty"`             // it is work, and the overlap policy that would refuse it was not chosen for items
+	GaveUpTurn       bool     `protobuf:"varint,312,opt,name=gave_up_turn,json=gaveUpTurn,proto3" json:"gave_up_turn,omitempty"`                   // it has no group, sleeps or is held, and counts in active_grouped meanwhile
+	PausedBefore     int64    `protobuf:"varint,313,opt,name=paused_before,json=pausedBefore,proto3" json:"paused_before,omitempty"`               // how long its job had been paused in all when first_start was last set or moved
+	Redriven         Redriven `protobuf:"varint,314,opt,name=redriven,proto3,enum=chronos.store.v1.Redriven" json:"redriven,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3881,6 +3956,41 @@ func (x *Execution) GetTimeout() int64 {
 		return x.Timeout
 	}
 	return 0
+}
+
+func (x *Execution) GetPayloadIsImplied() bool {
+	if x != nil {
+		return x.PayloadIsImplied
+	}
+	return false
+}
+
+func (x *Execution) GetWaitsForTurn() bool {
+	if x != nil {
+		return x.WaitsForTurn
+	}
+	return false
+}
+
+func (x *Execution) GetGaveUpTurn() bool {
+	if x != nil {
+		return x.GaveUpTurn
+	}
+	return false
+}
+
+func (x *Execution) GetPausedBefore() int64 {
+	if x != nil {
+		return x.PausedBefore
+	}
+	return 0
+}
+
+func (x *Execution) GetRedriven() Redriven {
+	if x != nil {
+		return x.Redriven
+	}
+	return Redriven_REDRIVEN_NONE
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -7229,7 +7339,7 @@ type Active struct {
 	Incarnation         uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Token               uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	PreviousSuccessUpTo string                 `protobuf:"bytes,4,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // as in the execution; "" = not fixed, or there is none
-	Grouped             bool                   `protobuf:"varint,90,opt,name=grouped,proto3" json:"grouped,omitempty"`                                                      // the execution has a group. From feature level 5 on
+	Grouped             bool                   `protobuf:"varint,90,opt,name=grouped,proto3" json:"grouped,omitempty"`                                                      // the execution has a group, or has given up its turn. From feature level 5 on
 	LockMode            LockMode               `protobuf:"varint,91,opt,name=lock_mode,json=lockMode,proto3,enum=chronos.store.v1.LockMode" json:"lock_mode,omitempty"`     // as in the execution. An entry that has one is not stored: readers make it from the execution
 	// Only with a lock mode.
 	Standby       bool   `protobuf:"varint,92,opt,name=standby,proto3" json:"standby,omitempty"`
@@ -8651,7 +8761,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xa0\r\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xc6\r\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -8707,7 +8817,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
 	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\x12$\n" +
 	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\x12\x18\n" +
-	"\aexpires\x18` \x01(\x03R\aexpires\"\x91\x01\n" +
+	"\aexpires\x18` \x01(\x03R\aexpires\x12$\n" +
+	"\x0eskip_is_chosen\x18a \x01(\bR\fskipIsChosen\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -8777,7 +8888,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xc7\x14\n" +
+	"definition\"\xe7\x14\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8865,7 +8976,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x10was_paused_until\x18\x95\x02 \x01(\x03R\x0ewasPausedUntil\x12)\n" +
 	"\x10self_paused_from\x18\x98\x02 \x01(\x03R\x0eselfPausedFrom\x12+\n" +
 	"\x11kept_result_bytes\x18\x99\x02 \x01(\x04R\x0fkeptResultBytes\x12(\n" +
-	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResultsJ\x04\bF\x10G\"\xe5\x05\n" +
+	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResults\x12\x1e\n" +
+	"\n" +
+	"paused_for\x18\xb6\x02 \x01(\x03R\tpausedForJ\x04\bF\x10G\"\xe5\x05\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8916,7 +9029,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xee\x1e\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xc6 \n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9058,7 +9171,13 @@ const file_store_record_proto_rawDesc = "" +
 	"replacedAt\x12&\n" +
 	"\x0eignores_expiry\x18\xae\x02 \x01(\bR\rignoresExpiry\x12\"\n" +
 	"\fmax_attempts\x18\xaf\x02 \x01(\x05R\vmaxAttempts\x12\x19\n" +
-	"\atimeout\x18\xb0\x02 \x01(\x03R\atimeout\"5\n" +
+	"\atimeout\x18\xb0\x02 \x01(\x03R\atimeout\x12-\n" +
+	"\x12payload_is_implied\x18\xb6\x02 \x01(\bR\x10payloadIsImplied\x12%\n" +
+	"\x0ewaits_for_turn\x18\xb7\x02 \x01(\bR\fwaitsForTurn\x12!\n" +
+	"\fgave_up_turn\x18\xb8\x02 \x01(\bR\n" +
+	"gaveUpTurn\x12$\n" +
+	"\rpaused_before\x18\xb9\x02 \x01(\x03R\fpausedBefore\x127\n" +
+	"\bredriven\x18\xba\x02 \x01(\x0e2\x1a.chronos.store.v1.RedrivenR\bredriven\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\xb0\x01\n" +
@@ -9545,7 +9664,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*j\n" +
+	"\rWAIT_ASSIGNED\x10\x04*G\n" +
+	"\bRedriven\x12\x11\n" +
+	"\rREDRIVEN_NONE\x10\x00\x12\x12\n" +
+	"\x0eREDRIVEN_BY_ID\x10\x01\x12\x14\n" +
+	"\x10REDRIVEN_IN_BULK\x10\x02*j\n" +
 	"\n" +
 	"Obligation\x12\x16\n" +
 	"\x12OBLIGATION_UNKNOWN\x10\x00\x12\x17\n" +
@@ -9596,7 +9719,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 	return file_store_record_proto_rawDescData
 }
 
-var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
 var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
@@ -9607,161 +9730,163 @@ var file_store_record_proto_goTypes = []any{
 	(Reason)(0),           // 5: chronos.store.v1.Reason
 	(Origin)(0),           // 6: chronos.store.v1.Origin
 	(Wait)(0),             // 7: chronos.store.v1.Wait
-	(Obligation)(0),       // 8: chronos.store.v1.Obligation
-	(NotableKind)(0),      // 9: chronos.store.v1.NotableKind
-	(Changed)(0),          // 10: chronos.store.v1.Changed
-	(LockMode)(0),         // 11: chronos.store.v1.LockMode
-	(*Definition)(nil),    // 12: chronos.store.v1.Definition
-	(*Follow)(nil),        // 13: chronos.store.v1.Follow
-	(*Label)(nil),         // 14: chronos.store.v1.Label
-	(*Webhook)(nil),       // 15: chronos.store.v1.Webhook
-	(*Header)(nil),        // 16: chronos.store.v1.Header
-	(*Retry)(nil),         // 17: chronos.store.v1.Retry
-	(*Job)(nil),           // 18: chronos.store.v1.Job
-	(*Version)(nil),       // 19: chronos.store.v1.Version
-	(*Schedule)(nil),      // 20: chronos.store.v1.Schedule
-	(*GroupSchedule)(nil), // 21: chronos.store.v1.GroupSchedule
-	(*Lapse)(nil),         // 22: chronos.store.v1.Lapse
-	(*Holiday)(nil),       // 23: chronos.store.v1.Holiday
-	(*Timing)(nil),        // 24: chronos.store.v1.Timing
-	(*BackfillCount)(nil), // 25: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 26: chronos.store.v1.Execution
-	(*Trace)(nil),         // 27: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 28: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 29: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 30: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 31: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 32: chronos.store.v1.Payload
-	(*Progress)(nil),      // 33: chronos.store.v1.Progress
-	(*Logs)(nil),          // 34: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 35: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 36: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 37: chronos.store.v1.Steps
-	(*StepChange)(nil),    // 38: chronos.store.v1.StepChange
-	(*OwnFailure)(nil),    // 39: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 40: chronos.store.v1.Step
-	(*StepError)(nil),     // 41: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 42: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 43: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 44: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 45: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 46: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 47: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 48: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 49: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 50: chronos.store.v1.Pruned
-	(*Events)(nil),        // 51: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 52: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 53: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 54: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 55: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 56: chronos.store.v1.Kind
-	(*Counts)(nil),        // 57: chronos.store.v1.Counts
-	(*Activity)(nil),      // 58: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 59: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 60: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 61: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 62: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 63: chronos.store.v1.Started
-	(*Follower)(nil),      // 64: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 65: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 66: chronos.store.v1.Parent
-	(*Lock)(nil),          // 67: chronos.store.v1.Lock
-	(*Held)(nil),          // 68: chronos.store.v1.Held
-	(*Sweep)(nil),         // 69: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 70: chronos.store.v1.Replacement
-	(*Active)(nil),        // 71: chronos.store.v1.Active
-	(*Session)(nil),       // 72: chronos.store.v1.Session
-	(*Trial)(nil),         // 73: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 74: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 75: chronos.store.v1.Failing
-	(*Applied)(nil),       // 76: chronos.store.v1.Applied
-	(*Format)(nil),        // 77: chronos.store.v1.Format
-	(*Answers)(nil),       // 78: chronos.store.v1.Answers
-	(*Answer)(nil),        // 79: chronos.store.v1.Answer
-	(*Reference)(nil),     // 80: chronos.store.v1.Reference
-	(*Backup)(nil),        // 81: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 82: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 83: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 84: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 85: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 86: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 87: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 88: chronos.store.v1.BareKey
+	(Redriven)(0),         // 8: chronos.store.v1.Redriven
+	(Obligation)(0),       // 9: chronos.store.v1.Obligation
+	(NotableKind)(0),      // 10: chronos.store.v1.NotableKind
+	(Changed)(0),          // 11: chronos.store.v1.Changed
+	(LockMode)(0),         // 12: chronos.store.v1.LockMode
+	(*Definition)(nil),    // 13: chronos.store.v1.Definition
+	(*Follow)(nil),        // 14: chronos.store.v1.Follow
+	(*Label)(nil),         // 15: chronos.store.v1.Label
+	(*Webhook)(nil),       // 16: chronos.store.v1.Webhook
+	(*Header)(nil),        // 17: chronos.store.v1.Header
+	(*Retry)(nil),         // 18: chronos.store.v1.Retry
+	(*Job)(nil),           // 19: chronos.store.v1.Job
+	(*Version)(nil),       // 20: chronos.store.v1.Version
+	(*Schedule)(nil),      // 21: chronos.store.v1.Schedule
+	(*GroupSchedule)(nil), // 22: chronos.store.v1.GroupSchedule
+	(*Lapse)(nil),         // 23: chronos.store.v1.Lapse
+	(*Holiday)(nil),       // 24: chronos.store.v1.Holiday
+	(*Timing)(nil),        // 25: chronos.store.v1.Timing
+	(*BackfillCount)(nil), // 26: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 27: chronos.store.v1.Execution
+	(*Trace)(nil),         // 28: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 29: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 30: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 31: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 32: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 33: chronos.store.v1.Payload
+	(*Progress)(nil),      // 34: chronos.store.v1.Progress
+	(*Logs)(nil),          // 35: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 36: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 37: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 38: chronos.store.v1.Steps
+	(*StepChange)(nil),    // 39: chronos.store.v1.StepChange
+	(*OwnFailure)(nil),    // 40: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 41: chronos.store.v1.Step
+	(*StepError)(nil),     // 42: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 43: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 44: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 45: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 46: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 47: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 48: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 49: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 50: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 51: chronos.store.v1.Pruned
+	(*Events)(nil),        // 52: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 53: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 54: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 55: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 56: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 57: chronos.store.v1.Kind
+	(*Counts)(nil),        // 58: chronos.store.v1.Counts
+	(*Activity)(nil),      // 59: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 60: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 61: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 62: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 63: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 64: chronos.store.v1.Started
+	(*Follower)(nil),      // 65: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 66: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 67: chronos.store.v1.Parent
+	(*Lock)(nil),          // 68: chronos.store.v1.Lock
+	(*Held)(nil),          // 69: chronos.store.v1.Held
+	(*Sweep)(nil),         // 70: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 71: chronos.store.v1.Replacement
+	(*Active)(nil),        // 72: chronos.store.v1.Active
+	(*Session)(nil),       // 73: chronos.store.v1.Session
+	(*Trial)(nil),         // 74: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 75: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 76: chronos.store.v1.Failing
+	(*Applied)(nil),       // 77: chronos.store.v1.Applied
+	(*Format)(nil),        // 78: chronos.store.v1.Format
+	(*Answers)(nil),       // 79: chronos.store.v1.Answers
+	(*Answer)(nil),        // 80: chronos.store.v1.Answer
+	(*Reference)(nil),     // 81: chronos.store.v1.Reference
+	(*Backup)(nil),        // 82: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 83: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 84: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 85: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 86: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 87: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 88: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 89: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
-	15, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
-	14, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
+	16, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
+	15, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
 	1,  // 2: chronos.store.v1.Definition.overlap:type_name -> chronos.store.v1.Overlap
 	2,  // 3: chronos.store.v1.Definition.misfire:type_name -> chronos.store.v1.Misfire
-	17, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
+	18, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
 	3,  // 5: chronos.store.v1.Definition.delivery:type_name -> chronos.store.v1.Delivery
-	14, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
-	13, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
+	15, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
+	14, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	14, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	15, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
 	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	16, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	16, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	12, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	12, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	17, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	17, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	13, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	13, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	50, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
-	20, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	24, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	24, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
-	23, // 20: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
-	22, // 21: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
+	51, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	21, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
+	25, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	25, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	24, // 20: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
+	23, // 21: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
 	6,  // 22: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
 	4,  // 23: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 24: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 25: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	31, // 26: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	32, // 26: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 27: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	33, // 28: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	27, // 29: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	11, // 30: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	8,  // 31: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
-	24, // 32: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
-	4,  // 33: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 34: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	35, // 35: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	40, // 36: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	40, // 37: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	39, // 38: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	38, // 39: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
-	40, // 40: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
-	41, // 41: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	42, // 42: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	44, // 43: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	10, // 44: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	9,  // 45: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	56, // 46: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	59, // 47: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	59, // 48: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	62, // 49: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	63, // 50: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	13, // 51: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	66, // 52: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	14, // 53: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 54: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 55: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	70, // 56: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 57: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	11, // 58: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	14, // 59: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	75, // 60: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	74, // 61: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	73, // 62: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	79, // 63: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	82, // 64: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	85, // 65: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	82, // 66: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	67, // [67:67] is the sub-list for method output_type
-	67, // [67:67] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	34, // 28: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	28, // 29: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	12, // 30: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	9,  // 31: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	25, // 32: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	8,  // 33: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
+	4,  // 34: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 35: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	36, // 36: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	41, // 37: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	41, // 38: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	40, // 39: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	39, // 40: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
+	41, // 41: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
+	42, // 42: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	43, // 43: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	45, // 44: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	11, // 45: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	10, // 46: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	57, // 47: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	60, // 48: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	60, // 49: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	63, // 50: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	64, // 51: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	14, // 52: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	67, // 53: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	15, // 54: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 55: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 56: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	71, // 57: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 58: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	12, // 59: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	15, // 60: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	76, // 61: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	75, // 62: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	74, // 63: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	80, // 64: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	83, // 65: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	86, // 66: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	83, // 67: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	68, // [68:68] is the sub-list for method output_type
+	68, // [68:68] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -9774,7 +9899,7 @@ func file_store_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
-			NumEnums:      12,
+			NumEnums:      13,
 			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -7,10 +7,11 @@ package record
 import (
 	binary "encoding/binary"
 	fmt "fmt"
-	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	io "io"
 	math "math"
+
+	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -49,6 +50,18 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.SkipIsChosen {
+		i--
+		if m.SkipIsChosen {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x6
+		i--
+		dAtA[i] = 0x88
 	}
 	if m.Expires != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Expires))
@@ -1030,6 +1043,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.PausedFor != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PausedFor))
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xb0
 	}
 	if len(m.DroppedResults) > 0 {
 		i -= len(m.DroppedResults)
@@ -2042,6 +2062,56 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Redriven != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Redriven))
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xd0
+	}
+	if m.PausedBefore != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PausedBefore))
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xc8
+	}
+	if m.GaveUpTurn {
+		i--
+		if m.GaveUpTurn {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xc0
+	}
+	if m.WaitsForTurn {
+		i--
+		if m.WaitsForTurn {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xb8
+	}
+	if m.PayloadIsImplied {
+		i--
+		if m.PayloadIsImplied {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xb0
 	}
 	if m.Timeout != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Timeout))
@@ -7315,6 +7385,9 @@ func (m *Definition) SizeVT() (n int) {
 	if m.Expires != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Expires))
 	}
+	if m.SkipIsChosen {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7800,6 +7873,9 @@ func (m *Schedule) SizeVT() (n int) {
 	l = len(m.DroppedResults)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.PausedFor != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.PausedFor))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -8356,6 +8432,21 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.Timeout != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Timeout))
+	}
+	if m.PayloadIsImplied {
+		n += 3
+	}
+	if m.WaitsForTurn {
+		n += 3
+	}
+	if m.GaveUpTurn {
+		n += 3
+	}
+	if m.PausedBefore != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.PausedBefore))
+	}
+	if m.Redriven != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Redriven))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11087,6 +11178,26 @@ func (m *Definition) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 97:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SkipIsChosen", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SkipIsChosen = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -14377,6 +14488,25 @@ func (m *Schedule) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 			}
 			m.DroppedResults = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 310:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PausedFor", wireType)
+			}
+			m.PausedFor = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PausedFor |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -18099,6 +18229,104 @@ func (m *Execution) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Timeout |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 310:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PayloadIsImplied", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.PayloadIsImplied = bool(v != 0)
+		case 311:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WaitsForTurn", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.WaitsForTurn = bool(v != 0)
+		case 312:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GaveUpTurn", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.GaveUpTurn = bool(v != 0)
+		case 313:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PausedBefore", wireType)
+			}
+			m.PausedBefore = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PausedBefore |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 314:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Redriven", wireType)
+			}
+			m.Redriven = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Redriven |= Redriven(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
