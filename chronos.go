@@ -270,6 +270,7 @@ func (o Options) withDefaults() (Options, error) {
 //   - Back up and restore by hand: [Scheduler.Backup], [Scheduler.Restore], [Scheduler.RestoreWith].
 //   - Take a lock that holds in all replicas: [Scheduler.Lock], [Scheduler.TryLock].
 //   - Look after a cluster: [Scheduler.Sync], [Scheduler.RemoveMember], [Scheduler.Recover].
+//   - Complete an upgrade early: [Scheduler.RaiseLevel].
 type Scheduler struct {
 	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 

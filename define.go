@@ -67,7 +67,7 @@ func Queue[T any](s *Scheduler, id string, fn func(ctx context.Context, payload 
 //	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, At: tomorrow})
 //
 // Without Job.Retry, a failure is not retried. Without Job.Parallel, items that have no Group run one after the other.
-// Unless the job sets Overlap or TriggerOverlap, no item is skipped. For a schedule for each customer, use [TypedJob.Schedule].
+// No item is skipped, unless you choose that: see Job.TriggerOverlap. For a schedule for each customer, use [TypedJob.Schedule].
 //
 // Run stores the jobs of all calls, and removes those that have left your code. If any call has a mistake, Run starts nothing,
 // and returns all mistakes, each with the file and line of its call. A new job does not exist before Run or its first item,
@@ -139,7 +139,7 @@ type TypedJob[T any] struct {
 // Enqueue adds one item with the payload, to run as soon as it can, and returns when the item is on disk. It is
 // [TypedJob.Trigger] without options. Use that to delay an item, to avoid duplicates, or to get the item's ID.
 //
-// If the job refuses the item at once, as a busy one with [OverlapSkip] does, the error matches [ErrConflict], and the history
+// If the job refuses the item at once, as a busy one with a TriggerOverlap of [OverlapSkip] does, the error matches [ErrConflict], and the history
 // shows the item as not run. A job of [Queue] refuses none.
 func (j *TypedJob[T]) Enqueue(ctx context.Context, payload T) error {
 	x, err := j.Trigger(ctx, payload, TriggerRequest{})

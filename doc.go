@@ -94,8 +94,8 @@
 //   - [TypedJob.Enqueue] and [TypedJob.Trigger] take a value. [Scheduler.Trigger] takes any job's ID, and bytes.
 //   - Job.Parallel limits one job on each node, Job.Concurrency all jobs with a key in the cluster, and
 //     Options.Concurrency all work on a node.
-//   - Job.Overlap is for due times, and Job.TriggerOverlap for items. The second follows the first by default, but
-//     Define queues items if you set neither. Items without a group ignore both if the job has Parallel.
+//   - Job.Overlap is for due times, and Job.TriggerOverlap for items, which by default wait for their turn.
+//     Items without a group ignore both if the job has Parallel.
 //   - Job.StartDeadline limits the wait for the first attempt, Job.Timeout each attempt, and Retry.MaxElapsed all
 //     retries. Job.Expires is the last time for any attempt. Job.SucceedWithin only raises an alarm.
 //   - [Scheduler.Jobs] and, for paging, [Scheduler.JobsAfter] select by a map of labels. [Scheduler.JobsMatching]

@@ -460,7 +460,7 @@ func ExampleScheduler_PauseWith() {
 	}
 	defer s.Close()
 	ctx := context.Background()
-	if _, err := s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge", TriggerOverlap: chronos.OverlapQueue}); err != nil {
+	if _, err := s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge"}); err != nil {
 		panic(err)
 	}
 

@@ -99,3 +99,14 @@ func ExampleScheduler_Findings_onlyAlarms() {
 	}
 	// Output: findings: 1
 }
+
+// After an upgrade, a program that will not go back to the previous release can get the new rules at once.
+func ExampleScheduler_RaiseLevel() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	fmt.Println(s.RaiseLevel(context.Background()))
+	// Output: <nil>
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/findings"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -140,6 +141,7 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.DiskTotal = raft.DiskTotal
 	n.Room = s.node.RoomUse()
 	n.TornCopy = s.node.TornCopy()
+	n.AwaitsLevel = s.node.Level() < min(s.node.Knows(), raftfsm.Level)
 	n.Warnings = s.node.Warnings()
 	n.Stuck = s.dispatcher.Stuck()
 	n.Behind = s.planner.Behind()

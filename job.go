@@ -39,24 +39,27 @@ type Job struct {
 
 	// Overlap says what happens when the job is due while an earlier execution is unfinished. Default [OverlapSkip].
 	//
+	// A due time is not skipped for an item that is work (see [Scheduler.Trigger]) or for a backfill, but waits behind it.
+	//
 	// With MisfireAll, an empty Overlap lets the late executions wait for their turn, and an explicit OverlapSkip does
-	// not. So reads and Check leave the field of such a job empty.
+	// not. In a job without schedules, only an explicit OverlapSkip skips work. So reads and Check leave the field of such
+	// jobs empty.
 	Overlap Overlap
-	// TriggerOverlap says what happens to an item that is enqueued while the job is busy. With OverlapQueue, each item
-	// runs, one after the other. [Define] chooses that if Overlap is empty, too. Otherwise the default is the same as
-	// Overlap, so a busy job of Func or Put skips the item.
+	// TriggerOverlap says what happens to an item that is enqueued while the job is busy. By default, work waits for its
+	// turn, and a run by hand follows Overlap. Work follows Overlap only if that cancels, terminates or allows others, or if
+	// you set it in a job without schedules. If both fields are empty, [Define] chooses OverlapQueue.
 	TriggerOverlap Overlap
 	// Parallel is the number of workers: how many attempts of the job run at once on each node, including scheduled
 	// ones. With it, items without a Group run side by side, oldest first, whatever the overlap policies are. Chronos
-	// skips none of them, and a Pause holds them. Items of one group still run in order. Default: no limit, so different
-	// groups all run at once. Items without a Group then follow the overlap policy, and those of Define run one by one.
+	// skips none of them. Items of one group still run in order. Default: no limit, so different groups all run at once,
+	// and items without a Group one by one.
 	// See https://github.com/chronos-go/chronos/blob/main/docs/queue.md#run-items-in-parallel.
 	//
 	// Scheduled executions still follow Overlap. Items that wait for Parallel hold no slot of Concurrency. The first of
 	// them shows WaitingCapacity, and the others WaitingOverlap.
 	//
 	// If you add Parallel, it also applies to the waiting items, which may start out of order once. If you remove it,
-	// the waiting items run one by one, and a pause still holds them.
+	// the waiting items run one by one.
 	Parallel int
 	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
 	// 1,000.
@@ -71,7 +74,7 @@ type Job struct {
 	// delayed item. These run however late they are, unless the job has StartDeadline or Expires.
 	CatchUpWindow time.Duration
 	// StartDeadline is how long after its due time and jitter the first attempt of an execution may start. An execution
-	// that cannot start by then is missed. Default: no limit.
+	// that cannot start by then is missed. Backfill ignores the limit. Default: no limit.
 	StartDeadline time.Duration
 	// Expires is the time to live (TTL) of work that does harm if it is late. No attempt starts later than this after an
 	// item's At, or else after the due time or the call of Trigger: no first attempt, no retry, no repeat after a crash,
@@ -312,7 +315,7 @@ type Concurrency struct {
 // MaxElapsed counts from the start of the first attempt that fails or postpones, so a crash or a stop ends no work that
 // has not failed. From then on it also applies after a crash, and whatever an attempt waits for. If it passes meanwhile,
 // the execution ends as failed, timed out or lost, with ReasonDeadline. The duration of an attempt that a stop interrupts
-// does not count.
+// does not count, and neither does a wait while the job is paused.
 type Retry struct {
 	MaxAttempts int           // including the first; default 1: no retry. At most 10,000
 	Initial     time.Duration // default 1 s

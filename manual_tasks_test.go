@@ -269,9 +269,9 @@ func TestTaskMailQueue(t *testing.T) {
 			p.answer("begun", nil)
 			p.pause("mail")
 			p.send("ada", "new")
-			p.want(time.Hour, "mail", "begun")
+			p.want(time.Hour, "mail")
 			p.resume("mail")
-			p.want(time.Minute, "mail", "new")
+			p.want(time.Minute, "mail", "new", "begun")
 		},
 	})
 }
@@ -708,7 +708,7 @@ func TestLateWorkIsRecognized(t *testing.T) {
 
 func TestLateWorkGivesWayToTheNextRun(t *testing.T) {
 	t.Parallel()
-	for overlap, want := range map[chronos.Overlap]string{chronos.OverlapSkip: "skipped(overlap)", chronos.OverlapBufferOne: "succeeded"} {
+	for _, overlap := range []chronos.Overlap{chronos.OverlapSkip, chronos.OverlapBufferOne} {
 		synctest.Test(t, func(t *testing.T) {
 			k := chronostest.New(t, chronostest.Options{OnDisk: true, Define: func(s *chronos.Scheduler) {
 				job := chronos.Job{ID: "backup", Schedule: chronos.Cron("0 1 * * *"), Overlap: overlap}
@@ -724,7 +724,7 @@ func TestLateWorkGivesWayToTheNextRun(t *testing.T) {
 			k.Advance(oneDay + 10*time.Minute)
 			k.Restart("node-1")
 			k.Advance(time.Minute)
-			k.AssertLedger("backup", "2000-01-01T01:00:00Z failed after 2 attempts", "2000-01-02T01:00:00Z "+want)
+			k.AssertLedger("backup", "2000-01-01T01:00:00Z failed after 2 attempts", "2000-01-02T01:00:00Z succeeded")
 		})
 	}
 }

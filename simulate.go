@@ -264,7 +264,8 @@ func waitingTriggers(jobs []*Job, executions []Execution) (out []simulate.Trigge
 		seen[x.ID] = x.ID != ""
 		t := simulate.Trigger{Job: job, ID: x.ID, Group: x.Group, At: x.At}
 		t.IsDue = x.At.IsZero() || (x.Waiting != WaitingNone && x.Waiting != WaitingInstant)
-		t.Held = !x.At.IsZero() || x.Group != "" || jobs[job].Parallel > 0 || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
+		t.IsWork = x.HasPayload || !x.At.IsZero()
+		t.Held = t.IsWork || x.Group != "" || jobs[job].Parallel > 0 || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
 		t.GroupPaused = x.Group != "" && x.Waiting == WaitingPaused && !jobs[job].State.Paused
 		if x.At.Before(x.Due) { // it has joined its group when it was triggered
 			t.At = x.Due

@@ -461,15 +461,15 @@ func TestSimulatedTriggersAmongOtherJobs(t *testing.T) {
 	sim := simulate(t, jobs, monday, monday.Add(time.Hour), took("a", 4*time.Minute, chronos.StatusSucceeded),
 		waits("a", "", 8), waits("a", "g", 28), waits("a", "g", 29), waits("held", "", -5),
 		waits("a", "", -1), waits("a", "", 61), waits("unknown", "", 1))
-	rig.WantSame(t, "fires", fireText(sim), strings.Split("held 00:00 pending(paused), a 00:08, a 00:10 overlaps skipped(overlap), "+
-		"after 00:12, a 00:28, a 00:29 at 00:32 overlaps, a 00:30, after 00:32, after 00:34, after 00:36", ", "))
+	rig.WantSame(t, "fires", fireText(sim), strings.Split("held 00:00 pending(paused), a 00:08, a 00:10 at 00:12 overlaps, "+
+		"after 00:12, after 00:16, a 00:28, a 00:29 at 00:32 overlaps, a 00:30, after 00:32, after 00:34, after 00:36", ", "))
 	due, starts := 0, 0
 	for i, m := range sim.Load {
 		if due, starts = due+m.Due, starts+m.Starts; i > 0 && !m.At.After(sim.Load[i-1].At) {
 			t.Errorf("the minutes are out of order: %v", sim.Load)
 		}
 	}
-	if due != 10 || starts != 8 {
+	if due != 11 || starts != 10 {
 		t.Errorf("%d are due, and %d start", due, starts)
 	}
 }

@@ -73,14 +73,14 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 // differ later. Sleeps and steps share their names and their limits; see [Step]. A sleep ends the whole attempt, so
 // call it after the handler's other goroutines have ended.
 //
-// A sleeping execution is unfinished: it keeps its place in its group, and the overlap policy applies. So give
-// the job Parallel, or its items a Group. The execution holds no slot of Job.Concurrency, and does not count
-// against Job.Parallel. A sleep is not a failure, and Job.Retry counts from the start after it.
+// A sleeping item without a Group lets the job's other items run, and waits for its turn when it wakes. An item with a
+// Group keeps its place in that, and the overlap policy applies to a sleeping run of a schedule. The execution holds no slot
+// of Job.Concurrency, and does not count against Job.Parallel. A sleep is not a failure, and Job.Retry counts from the
+// start after it.
 //
 // Cancel ends a sleep, and RetryNow does not. After a Redrive or a restore, the execution sleeps for the rest
 // of the time. If the sleep has ended since the backup, the restore treats the execution like one that waits
-// for a retry. An execution that wakes up during a pause is held. So are the retries behind it, in its group or
-// under Parallel.
+// for a retry. An execution that wakes up during a pause is held.
 //
 // Once Sleep has returned an error, all further steps and sleeps of the attempt return the same error, and the
 // execution does not succeed even if the handler returns nil. If the handler returns another error, alone or

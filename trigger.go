@@ -61,8 +61,8 @@ type TriggerRequest struct {
 	// Put the type into the name, as in "order/" + id, because Erase removes a name from every job.
 	//
 	// By default, the items of a group run one by one, in the order in which their time comes, and none is skipped.
-	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. So with a
-	// TriggerOverlap of OverlapSkip, an item without At is skipped while another item of its group is unfinished.
+	// Job.TriggerOverlap applies within the group. So with a TriggerOverlap of OverlapSkip, an item without At is skipped
+	// while another item of its group is unfinished.
 	// Different groups run side by side, and take turns for slots, rates and the capacity of nodes. See
 	// https://github.com/chronos-go/chronos/blob/main/docs/queue.md#groups.
 	Group string
@@ -105,11 +105,12 @@ type TriggerRequest struct {
 // Trigger enqueues one item of a job, which runs now or at TriggerRequest.At. The item is on disk when the call
 // returns.
 //
-// The job's overlap policy can skip the item, so check the Status of the returned execution. See Job.Parallel and
-// Job.TriggerOverlap for items that must not be skipped.
+// An item is work, unless it is a run by hand, which only asks to run the job: it has no Payload, Group or At, and its job
+// has no Parallel. The payload {} counts as none if the job's function takes a type without fields.
 //
-// An item without At or Group runs even while the job is paused, unless the job has Parallel or the pause has
-// PauseOptions.HoldAll.
+// Work waits while the job is busy or paused. It is skipped only by a policy that you have chosen for items: see
+// Job.TriggerOverlap. A run by hand starts even during a [Scheduler.Pause], and by default a busy job of Func or Put returns
+// it with StatusSkipped.
 func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) (Execution, error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check())
 	if err != nil {

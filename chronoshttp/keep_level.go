@@ -29,3 +29,19 @@ func levelProblem(err *bridge.LevelError) problem {
 		Level: &apijson.LevelRise{From: int(err.InUse), To: int(err.Needed), Cause: err.Cause},
 	}
 }
+
+var levelRoutes = []route{{
+	method: "POST", path: base + "/cluster:raise-level", action: ActionPut, name: "raiseLevel",
+	doc:    "Use the newest feature level now, which ends the time for going back to the previous release; it needs the action for all jobs",
+	status: http.StatusNoContent, run: raiseLevel,
+}}
+
+func raiseLevel(c *call) error {
+	if err := c.requireForCluster(); err != nil {
+		return err
+	}
+	if err := c.sched().RaiseLevel(c.ctx); err != nil {
+		return err
+	}
+	return c.done()
+}

@@ -24,6 +24,7 @@ func TestKeepLevel(t *testing.T) {
 		}
 		keep := []string{"Chronos-Keep-Level", "true"}
 		r.call("POST", base+"/executions/"+x.ID+":cancel", nil, keep...).want(http.StatusOK)
+		r.call("POST", base+"/cluster:raise-level", nil, keep...).problem(http.StatusConflict, codeRaisesLevel, "")
 		next.Require("Job.Future")
 		for _, c := range []struct {
 			method, path, body string

@@ -56,7 +56,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{

@@ -13,7 +13,7 @@ import { showSkipped } from './skipped.js';
 const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 
 const consequences = {
-  pause: 'Nothing starts by schedule until you resume it, and reminders, grouped items and the triggers of a job with Parallel wait. Running executions continue.',
+  pause: 'Its schedule stops, and its items and retries wait until you resume it. Running attempts finish.',
   resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped, and you can run them afterwards.',
 };
 
@@ -23,7 +23,7 @@ export async function trigger(job) {
     title: `Run ${job.id} once?`,
     text: [job.state.holds_all || (job.state.paused && job.definition.parallel) ? 'It is paused, so this runs when you resume it.'
       : job.definition.parallel ? 'It runs now, or at the time below. If the job is at its limit, it waits for its turn.'
-      : ['It runs now, or at the time below. If the job is busy, its overlap policy applies.', job.state.paused && 'It is paused, but that does not stop a trigger without a time.'],
+      : ['It runs now, or at the time below. If the job is busy, it waits, or is skipped as the overlap policy says.', job.state.paused && 'It is paused, so with a payload or a time, this waits until you resume it.'],
     job.state.schedules && 'This is one execution without a group. It does not run the schedules of the groups.'].flat().filter(Boolean),
     confirm: (v) => ({ label: v.at ? 'Run at that time' : 'Run now' }),
     fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' },
@@ -41,7 +41,7 @@ export async function trigger(job) {
 export async function pause(job) {
   const done = await ask({
     title: `Pause ${job.id}?`, text: consequences.pause, confirm: 'Pause',
-    fields: [note, { name: 'until', label: 'Resume at (optional)', type: 'datetime-local' }, { name: 'all', type: 'checkbox', label: 'Also hold plain triggers and retries' }],
+    fields: [note, { name: 'until', label: 'Resume at (optional)', type: 'datetime-local' }, { name: 'all', type: 'checkbox', label: 'Also hold runs by hand, backfills and single redrives' }],
     act: (v) => post(`/jobs/${path(job.id)}:pause`, { note: v.note || undefined, until: v.until ? new Date(v.until).toISOString() : undefined, hold_all: v.all || undefined }),
   });
   if (done) toast(`Paused ${job.id}`);

@@ -129,7 +129,7 @@ func (c *command) root() *cobra.Command {
 		c.statusCommand(), c.kindsCommand(), c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.changesCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.retryCommand(), c.dismissCommand(), c.cancelCommand(),
 		c.pauseCommand(), c.resumeCommand(), c.pausedGroupsCommand(), c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
 		c.schedulesCommand(), c.scheduleCommand(), c.unscheduleCommand(), c.endGroupCommand(), c.eraseCommand(), c.recoverCommand(), c.membersCommand(),
-		c.versionCommand(),
+		c.raiseLevelCommand(), c.versionCommand(),
 	)
 	// Make --help wrap the flags at 80 columns, and end with the exit codes.
 	cobra.AddTemplateFunc("wrappedFlags", wrappedFlags)

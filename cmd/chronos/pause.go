@@ -46,7 +46,7 @@ asks for that. But those that the pause of a group skips need not run later.`,
 		},
 	}
 	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")
-	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "let nothing start, not even triggers and retries")
+	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "also hold runs by hand, backfills and single redrives")
 	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
 	cmd.Flags().StringVar(&group, "group", "", "pause only this `GROUP`, even if it has no runs yet")
 	c.addRaiseLevel(cmd)

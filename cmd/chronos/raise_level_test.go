@@ -41,3 +41,13 @@ func TestCommandsKeepTheLevel(t *testing.T) {
 		})
 	}
 }
+
+func TestRaiseLevel(t *testing.T) {
+	rig.UpgradedToNext(t, chronos.Options{Logger: quiet}, func(r *rig.Node, _ *rig.NextRelease) {
+		w := terminalOf(r.T, r.Scheduler)
+		w.says(exitDone, "raise-level", "is in use")
+		if level := r.Status().Level; level != int(rig.NextLevel) {
+			r.T.Errorf("the level is %d", level)
+		}
+	})
+}

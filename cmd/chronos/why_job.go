@@ -151,7 +151,7 @@ func (e *explanation) aboutPause() {
 		text += ": " + state.PauseNote
 	}
 	if state.HoldsAll {
-		text = sentence(text) + " The pause holds all runs, also triggers and retries"
+		text = sentence(text) + " The pause holds all runs, also those by hand"
 	}
 	if !state.PausedUntil.IsZero() {
 		text = sentence(text) + " It resumes at " + e.command.formatTime(state.PausedUntil)

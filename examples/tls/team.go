@@ -71,7 +71,7 @@ func (n *node) start(ctx context.Context, dir string, l net.Listener, peers []ch
 	if err := s.Handle("work", func(context.Context, chronos.Execution) error { return nil }); err != nil {
 		return err
 	}
-	if _, err := s.Put(ctx, chronos.Job{ID: "work", Handler: "work", TriggerOverlap: chronos.OverlapAllowAll}); err != nil { // by default, a busy job skips triggers
+	if _, err := s.Put(ctx, chronos.Job{ID: "work", Handler: "work", Parallel: 10}); err != nil {
 		return err
 	}
 	run, end := context.WithCancel(ctx)

@@ -67,7 +67,7 @@ type Jobs struct {
 type Note struct {
 	Note    string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
 	Until   time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
-	HoldAll bool      `json:"hold_all,omitempty" doc:"lets no attempt start until the pause ends: plain triggers, backfills and retries wait, too"`
+	HoldAll bool      `json:"hold_all,omitempty" doc:"also holds runs by hand, backfills and single redrives until the pause ends"`
 }
 
 // Skip is the body of a request to skip a run.

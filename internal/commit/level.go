@@ -130,6 +130,17 @@ func highestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highe
 	return at, highest
 }
 
+// RaiseLevel raises the feature level because the caller asks for just that.
+func (c *Call) RaiseLevel(ctx context.Context, n Need) error {
+	if err := c.log.AwaitMembers(ctx, n, LevelPatience); err != nil {
+		return err
+	}
+	if err := c.refuseIfLevelIsKept(n); err != nil {
+		return err
+	}
+	return c.log.RaiseLevel(ctx, n)
+}
+
 // RaiseLevel raises the feature level to meet a need, unless a member does not know that level. It checks the
 // members again, because a node may have joined since the caller has checked them.
 func (l *Log) RaiseLevel(ctx context.Context, n Need) error {

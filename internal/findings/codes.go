@@ -28,6 +28,7 @@ const (
 	TornCopy       Code = "torn-copy"
 	Stuck          Code = "stuck"
 	Crowd          Code = "crowd"
+	OldRules       Code = "old-rules"
 )
 
 // The codes about work.
@@ -63,7 +64,7 @@ var Codes = []Code{
 	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
 	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, TornCopy, RestoreHeld,
 	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
-	Stalled, Overloaded, Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
+	Stalled, Overloaded, Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, OldRules, Incomplete,
 }
 
 // Severity is chronos.Severity.

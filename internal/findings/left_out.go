@@ -156,9 +156,6 @@ func (l *look) checkDropped(j *job) {
 	f.Text = sentence("job %s has left out %s %s", j.id, l.amount(t, "item"), whyLeftOut[t.reason])
 	r := f.repairMany(Selection{Job: j.id, Owed: true, Origin: "trigger", Status: []string{"skipped", "missed", "dropped"}}, t.risks)
 	f.Repair = r.redriveOrDismiss()
-	if t.reason == store.Reason_REASON_OVERLAP {
-		f.Repair = r.withFirstStep("set Job.Parallel", f.Repair)
-	}
 	l.add(f)
 }
 

@@ -27,7 +27,7 @@ func TestItemsThatNeverRan(t *testing.T) {
 		j.item(0).skip()
 		newest := j.item(minute).skip()
 		s.want(9*day, "dropped job (warning)").began(0).names(newest).says("left out 2 items because it was busy").
-			advises("set Job.Parallel, then: chronos redrive " + selection + ";").advises("chronos dismiss " + selection)
+			advises("chronos redrive " + selection + ";").advises("chronos dismiss " + selection)
 	})
 	rule(t, "they have missed their deadline", func(s *state) {
 		s.queue().item(0).miss(store.Reason_REASON_DEADLINE)

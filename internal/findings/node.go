@@ -31,6 +31,8 @@ type Node struct {
 	RestoredAt, RepeatFrom                    time.Time // of a restore that may have lost calls
 	TornCopy                                  *raftfsm.TornCopy
 
+	AwaitsLevel bool // the data has the feature level of the last release
+
 	Stuck         int
 	Behind        time.Duration
 	ShortOfMemory []string
@@ -81,6 +83,9 @@ func (l *look) checkNode() {
 	l.checkDisk()
 	l.checkBackups()
 	l.checkCopy()
+	if n.AwaitsLevel {
+		l.addForNode("", OldRules, onList, oldRulesRepair, oldRulesText)
+	}
 	if n.Stuck > 0 {
 		l.addForNode(n.Name, Stuck, warning, "let the handlers return when their contexts end",
 			sentence("node %s has given up %s whose handler has not returned", n.Name, plural(n.Stuck, "attempt")))
@@ -89,6 +94,14 @@ func (l *look) checkNode() {
 		l.addForNode(n.Name, Crowd, warning, "spread the due times with jitter", sentence("jobs start %s late, because so many are due at once", span(n.Behind)))
 	}
 }
+
+const (
+	oldRulesText = "Until the feature level rises, the previous release's rules apply: a pause lets retries and some items start, " +
+		"skips runs that must not be lost, and can be shortened by another actor; a busy job can skip items, and an item or an " +
+		"interrupted run can make a due time skip; a sleeping item holds up others; StartDeadline ends backfills; and AfterFailure " +
+		"misses items that expire unstarted."
+	oldRulesRepair = "wait until all nodes have run this release for seven days; or, if you will not go back, call RaiseLevel or run: chronos raise-level"
+)
 
 func (l *look) checkCluster() {
 	n := &l.node

@@ -104,8 +104,8 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 	})
 	rule(t, "a skipped item", func(s *state) {
 		expiring(s).item(0).skip()
-		s.want(hour, "dropped job (warning)").advises("set Job.Parallel, then: chronos redrive").advises("--unexpired")
-		s.want(hour+1, "dropped job (warning)").advises("set Job.Parallel; the work is past").omits("redrive")
+		s.want(hour, "dropped job (warning)").advises("chronos redrive").advises("--unexpired")
+		s.want(hour+1, "dropped job (warning)").advises("the work is past").omits("redrive")
 	})
 	rule(t, "a failure that has paused its group", func(s *state) {
 		x := expiring(s).item(0).in("ann").failAndPause()

@@ -25,8 +25,11 @@ func (o *Obligations) NeedsRepair(r *store.Reader, job, exec string, x *store.Ex
 	case store.NeverRan(x):
 		return o.omissionNeedsRepair(r, exec, x)
 	case x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP:
-		wasChosen := x.HasOverlap || o.debtor.Definition.HasTriggerOverlap
-		return x.HasPayload && !wasChosen, nil
+		// Feature level 9 skips work unasked, and a later level repairs no such loss.
+		def := o.debtor.Definition
+		wasChosen := x.HasOverlap || def.HasTriggerOverlap || store.OverlapIsForItems(def, o.debtor.State)
+		isRefused := def.Overlap == store.Overlap_OVERLAP_SKIP || def.Overlap == store.Overlap_OVERLAP_BUFFER_ONE
+		return x.HasPayload && !x.PayloadIsImplied && isRefused && !wasChosen, nil
 	}
 	return slices.Contains(limitReasons, x.Reason), nil
 }

@@ -21,9 +21,6 @@ func TestNoAttemptStartsAfterMaxElapsed(t *testing.T) {
 		job  chronos.Job
 		hold func(*chronostest.Kit) error
 	}{
-		"a pause": {hold: func(k *chronostest.Kit) error {
-			return k.Scheduler().PauseWith(ctx, "code", chronos.PauseOptions{HoldAll: true})
-		}},
 		"a paused group": {hold: func(k *chronostest.Kit) error { return k.Scheduler().PauseGroup(ctx, "code", "user/1", "") }},
 		"an outage": {hold: func(k *chronostest.Kit) error {
 			node := k.Nodes()[0]

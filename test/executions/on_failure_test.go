@@ -2,6 +2,7 @@ package executions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -44,11 +45,11 @@ func TestOnlyOnFailureHearsOfFailuresOutsideOfAttempts(t *testing.T) {
 		r.MustHandle(func(context.Context, chronos.Execution) error { return chronos.RetryAfter(10*time.Second, rig.ErrBoom) })
 		r.MustPut(chronos.Job{Parallel: 2, Retry: chronos.Retry{MaxAttempts: 2, MaxElapsed: time.Minute}})
 		r.Start()
-		first := r.MustTrigger("job", chronos.TriggerRequest{Note: "first"})
+		first := r.MustTrigger("job", chronos.TriggerRequest{Note: "first", Group: "a"})
 		time.Sleep(time.Second)
-		r.MustTrigger("job", chronos.TriggerRequest{Note: "second"})
+		r.MustTrigger("job", chronos.TriggerRequest{Note: "second", Group: "b"})
 		time.Sleep(time.Second)
-		r.Must(r.PauseWith(r.Ctx, "job", chronos.PauseOptions{HoldAll: true}))
+		r.Must(errors.Join(r.PauseGroup(r.Ctx, "job", "a", ""), r.PauseGroup(r.Ctx, "job", "b", "")))
 		time.Sleep(time.Minute)
 		reports.want(t, "first failed(deadline): "+rig.ErrBoom.Error(), "second failed(deadline): "+rig.ErrBoom.Error())
 		if heard := p.take(first.ID); len(heard) != 1 || heard[0].Final {

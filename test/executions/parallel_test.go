@@ -140,14 +140,14 @@ func TestParallelOnEachNode(t *testing.T) {
 
 func TestWarningsNameParallel(t *testing.T) {
 	t.Parallel()
-	const skipped, behindRetry = "was skipped because its job is busy", "wait behind a retry"
+	const behindRetry = "wait behind a retry"
 	queue, slot := chronos.OverlapQueue, chronos.Concurrency{Key: "k"}
 	for name, c := range map[string]struct {
 		job          chronos.Job
 		first, later []chronos.TriggerRequest // later ones come while p1 waits for its retry
 		want         string
 	}{
-		"skipped":              {first: plainItems(5), want: skipped},
+		"by default":           {first: plainItems(5), want: behindRetry},
 		"without a payload":    {first: make([]chronos.TriggerRequest, 5)},
 		"skipped on purpose":   {job: chronos.Job{TriggerOverlap: chronos.OverlapSkip}, first: plainItems(5)},
 		"queued before":        {job: chronos.Job{TriggerOverlap: queue}, first: plainItems(5), want: behindRetry},

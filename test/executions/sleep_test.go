@@ -226,16 +226,17 @@ func TestWhatWaitsForASleeper(t *testing.T) {
 	const together, inTurn = "a1@00:00 a2@00:00 a1@01:00 a2@01:00", "a1@00:00 a1@01:00 a2@01:00 a2@02:00"
 	key := chronos.Concurrency{Key: "k"}
 	for name, c := range map[string]struct {
-		job          chronos.Job
-		second       chronos.TriggerRequest // its group is also that of the first
-		want, logged string
+		job    chronos.Job
+		second chronos.TriggerRequest // its group is also that of the first
+		want   string
 	}{
-		"no slot":      {chronos.Job{Overlap: chronos.OverlapAllowAll, Concurrency: key}, chronos.TriggerRequest{}, together, ""},
-		"no Parallel":  {chronos.Job{Parallel: 1, Concurrency: key}, chronos.TriggerRequest{}, together, ""},
-		"its group":    {chronos.Job{Parallel: 5}, chronos.TriggerRequest{Group: "a"}, inTurn, ""},
-		"Replace":      {chronos.Job{}, chronos.TriggerRequest{Group: "a", Replace: true}, inTurn, ""},
-		"OverlapQueue": {chronos.Job{Overlap: chronos.OverlapQueue}, chronos.TriggerRequest{}, inTurn, "behind one that sleeps"},
-		"CancelOther":  {chronos.Job{TriggerOverlap: chronos.OverlapCancelOther}, chronos.TriggerRequest{Group: "a"}, "a1@00:00 a2@00:00 a2@01:00", ""},
+		"no slot":      {chronos.Job{Overlap: chronos.OverlapAllowAll, Concurrency: key}, chronos.TriggerRequest{}, together},
+		"no Parallel":  {chronos.Job{Parallel: 1, Concurrency: key}, chronos.TriggerRequest{}, together},
+		"its group":    {chronos.Job{Parallel: 5}, chronos.TriggerRequest{Group: "a"}, inTurn},
+		"Replace":      {chronos.Job{}, chronos.TriggerRequest{Group: "a", Replace: true}, inTurn},
+		"OverlapQueue": {chronos.Job{Overlap: chronos.OverlapQueue}, chronos.TriggerRequest{}, together},
+		"a buffer":     {chronos.Job{TriggerOverlap: chronos.OverlapBufferAll}, chronos.TriggerRequest{}, inTurn},
+		"CancelOther":  {chronos.Job{TriggerOverlap: chronos.OverlapCancelOther}, chronos.TriggerRequest{Group: "a"}, "a1@00:00 a2@00:00 a2@01:00"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log rig.SafeBuffer
@@ -251,8 +252,8 @@ func TestWhatWaitsForASleeper(t *testing.T) {
 				r.AdvanceTo("03:00:00")
 				all.want(r, c.want)
 			})
-			if got := log.WithoutFindings(); !strings.Contains(got, c.logged) || c.logged == "" && got != "" {
-				t.Errorf("the log has %q, want %q", got, c.logged)
+			if got := log.WithoutFindings(); got != "" {
+				t.Errorf("the log has %q", got)
 			}
 		})
 	}

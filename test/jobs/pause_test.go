@@ -41,8 +41,7 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
-// What is under way goes on, its retries included.
-func TestPauseLetsRunningGoOn(t *testing.T) {
+func TestPauseHoldsTheRetryOfARun(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute), Retry: chronos.Retry{MaxAttempts: 2, Initial: 30 * time.Second, NoJitter: true}})
@@ -50,11 +49,14 @@ func TestPauseLetsRunningGoOn(t *testing.T) {
 		r.AdvanceTo("00:01:10")
 		r.Must(r.Pause(r.Ctx, "job", ""))
 		r.AdvanceTo("00:10:00")
-		r.WantStarts("00:01:00 00:01:30")
+		r.WantStarts("00:01:00")
+		r.AdvanceTo("00:10:30")
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.WantStarts("00:01:00 00:10:30")
 	})
 }
 
-// Buffered executions are under way, too.
+// A buffered run waits for the resume.
 func TestPauseWithBuffered(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(100 * time.Second))
@@ -64,7 +66,7 @@ func TestPauseWithBuffered(t *testing.T) {
 		r.Must(r.Pause(r.Ctx, "job", ""))
 		r.AdvanceTo("00:10:30")
 		r.Must(r.Resume(r.Ctx, "job"))
-		r.WantLedger("00:01:00 succeeded", "00:02:00 succeeded", "00:03:00-00:10:00 x8 skipped(paused)")
+		r.WantLedger("00:01:00 succeeded", "00:02:00 running", "00:03:00-00:10:00 x8 skipped(paused)")
 	})
 }
 

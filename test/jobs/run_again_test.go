@@ -47,7 +47,7 @@ func format4AtFirst(t *testing.T) (upgrade func(r *rig.Node)) {
 
 func TestRedriveRunsATriggerThatNeverRan(t *testing.T) {
 	for status, job := range map[chronos.Status]chronos.Job{
-		chronos.StatusSkipped: {},
+		chronos.StatusSkipped: {TriggerOverlap: chronos.OverlapSkip},
 		chronos.StatusDropped: {Overlap: chronos.OverlapBufferAll, BufferMax: 1},
 		chronos.StatusMissed:  {TriggerOverlap: chronos.OverlapQueue, StartDeadline: time.Second},
 	} {

@@ -12,11 +12,10 @@ import (
 // By then the log has given the advice often enough.
 const advisedJobsMax = 10_000
 
-// plainRetry is a trigger without a group that waits for a retry, or sleeps.
+// plainRetry is a trigger without a group that waits for a retry.
 type plainRetry struct {
-	exec   string
-	until  int64
-	sleeps bool
+	exec  string
+	until int64
 }
 
 // mayAdvise reports whether Job.Parallel would change how an execution is treated, and its job has had no warning.
@@ -26,36 +25,22 @@ func (l *Log) mayAdvise(c *raftfsm.Change) bool {
 	return isPlain && c.Definition != nil && c.Definition.Parallel == 0 && !l.advised[c.Job] && len(l.advised) < advisedJobsMax
 }
 
-// adviseAtCreation warns if the default overlap policy skips a new trigger that has its own payload, or if the
-// trigger waits behind a retry.
+// adviseAtCreation warns if a new trigger waits behind a retry.
 func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
-	if !l.mayAdvise(c) {
-		return
-	}
-	x := c.Execution
-	def := c.Definition
-	retry := l.retries[c.Job]
-	waitsForKey := x.Wait == store.Wait_WAIT_KEY && !retry.sleeps
-	waits := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_OVERLAP || waitsForKey
-	hasDefaultPolicy := !def.HasTriggerOverlap && def.Overlap == store.Overlap_OVERLAP_SKIP
-	switch {
-	case x.Status == store.Status_STATUS_SKIPPED && x.HasPayload && hasDefaultPolicy:
-		l.advised[c.Job] = true
-		l.write(now, slog.LevelWarn, "chronos: a trigger with its own payload was skipped because its job is busy; set Job.Parallel to run all", oneEvent,
-			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
-			"advice", "call Redrive to run the skipped item, unless it is past Job.Expires")
-	case waits && c.At < retry.until:
-		l.adviseBehindRetry(now, c.Job, retry)
+	wait := c.Execution.Wait
+	waits := wait == store.Wait_WAIT_TURN || wait == store.Wait_WAIT_OVERLAP || wait == store.Wait_WAIT_KEY
+	if waits && l.mayAdvise(c) && c.At < l.retries[c.Job].until {
+		l.adviseBehindRetry(now, c.Job, l.retries[c.Job])
 	}
 }
 
 // adviseAtRetry warns if triggers wait behind an execution that is going to be retried. Otherwise it remembers
 // the retry, so that adviseAtCreation can warn when a trigger arrives behind it.
 func (l *Log) adviseAtRetry(now time.Time, c *raftfsm.Change) {
-	if !l.mayAdvise(c) {
+	if !l.mayAdvise(c) || c.Execution.Sleeping {
 		return
 	}
-	retry := plainRetry{c.Exec, c.Execution.ReadyAt, c.Execution.Sleeping}
+	retry := plainRetry{c.Exec, c.Execution.ReadyAt}
 	_, known := l.retries[c.Job]
 	switch {
 	case c.Blocks:
@@ -67,11 +52,8 @@ func (l *Log) adviseAtRetry(now time.Time, c *raftfsm.Change) {
 
 func (l *Log) adviseBehindRetry(now time.Time, job string, retry plainRetry) {
 	l.advised[job] = true
-	message := "chronos: triggers wait behind a retry; set Job.Parallel to run them side by side"
-	if retry.sleeps {
-		message = "chronos: triggers wait behind one that sleeps; set Job.Parallel to run them side by side"
-	}
-	l.write(now, slog.LevelWarn, message, oneEvent, "job", job, "execution", store.JoinID(job, retry.exec),
+	l.write(now, slog.LevelWarn, "chronos: triggers wait behind a retry; set Job.Parallel to run them side by side", oneEvent,
+		"job", job, "execution", store.JoinID(job, retry.exec),
 		"advice", "if only some items must run in order, give those the same TriggerRequest.Group")
 }
 

@@ -68,7 +68,7 @@ func (s *simulation) follow(trigger parentEnd) {
 		policy = j.Overlap
 	}
 	fire := Fire{Job: j.ID, Due: trigger.at.UTC()}
-	j.decideStart(&fire, policy, trigger.at, trigger.at, s.limits)
+	j.decideStart(&fire, policy, trigger.at, trigger.at, s.limits, trigger.runForEach)
 	if !trigger.runForEach {
 		j.sharedRunStart = fire.Start
 	}

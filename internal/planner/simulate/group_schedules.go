@@ -45,12 +45,12 @@ func (s *simulation) addGroupFire(series *job) {
 	if stopsEarlier(j.Overlap) && !series.isFixedDelay() {
 		run.stoppedAt = series.next
 	}
-	unfinished := 0
+	var unfinished, work int
 	if !series.isFixedDelay() { // that is due only after the end of its run
-		unfinished = len(g.waiting) + g.unfinishedAt(fire.Due)
+		unfinished, work = g.unfinishedAt(fire.Due)
 	}
 	fire.Overlap = unfinished > 0 || g.stoppedAt.Equal(fire.Due)
-	fire.Status, fire.Reason = j.refusalBeside(unfinished)
+	fire.Status, fire.Reason = j.refusalBeside(unfinished - work)
 
 	series.counted++
 	j.result.addDueTimes(fire.Due, series.weight)
@@ -60,7 +60,7 @@ func (s *simulation) addGroupFire(series *job) {
 	if fire.Overlap || series.slow.busyUntil.After(fire.Due) {
 		j.result.SlowOverlaps += series.weight
 	}
-	series.slow.applyOverlap(j.Overlap, fire.Due, run.earliest, j.BufferMax)
+	series.slow.applyOverlap(j.Overlap, fire.Due, run.earliest, j.BufferMax, false)
 	run.listedAt = s.addDueTimes(fire, series.weight)
 	if fire.Status != 0 {
 		j.result.Lost += series.weight

@@ -139,7 +139,7 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 		j.countDueTime(&fire)
 		return fire, time.Time{}
 	}
-	j.decideStart(&fire, j.Overlap, j.due, start, limits)
+	j.decideStart(&fire, j.Overlap, j.due, start, limits, false)
 	j.countDueTime(&fire)
 	if fire.Start.IsZero() {
 		j.result.Lost++ // the overlap policy has refused it
@@ -156,7 +156,7 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 // decideStart sets in fire when an execution starts, given the overlap policy and the rate limit,
 // or why it does not. j.typical, where every execution takes the job's median time, decides that.
 // j.slow, where each takes the 95th percentile, only counts overlaps.
-func (j *job) decideStart(fire *Fire, policy store.Overlap, due, earliest time.Time, limits rates) {
+func (j *job) decideStart(fire *Fire, policy store.Overlap, due, earliest time.Time, limits rates, isWork bool) {
 	fire.Overlap = j.typical.busyUntil.After(due)
 	if fire.Overlap {
 		j.result.Overlaps++
@@ -164,13 +164,13 @@ func (j *job) decideStart(fire *Fire, policy store.Overlap, due, earliest time.T
 	if j.slow.busyUntil.After(due) {
 		j.result.SlowOverlaps++
 	}
-	fire.Start, fire.Status, fire.Reason = j.typical.applyOverlap(policy, due, earliest, j.BufferMax)
-	j.slow.applyOverlap(policy, due, earliest, j.BufferMax)
+	fire.Start, fire.Status, fire.Reason = j.typical.applyOverlap(policy, due, earliest, j.BufferMax, isWork)
+	j.slow.applyOverlap(policy, due, earliest, j.BufferMax, isWork)
 	if !fire.Start.IsZero() {
 		wait := limits.delay(j, fire.Start)
 		fire.Start = fire.Start.Add(wait).UTC()
-		j.typical.busyUntil = j.typical.busyUntil.Add(wait)
-		j.slow.busyUntil = j.slow.busyUntil.Add(wait)
+		j.typical.delay(wait, isWork)
+		j.slow.delay(wait, isWork)
 	}
 }
 
@@ -198,13 +198,22 @@ func (r *JobResult) addDueTimes(due time.Time, n int) {
 type timeline struct {
 	duration  time.Duration
 	busyUntil time.Time   // until when earlier executions are unfinished, the buffer included
-	waiting   []time.Time // when those in the buffer start
+	runUntil  time.Time   // likewise without work, which makes no due time skip
+	waiting   []time.Time // when the runs in the buffer start
+}
+
+// delay lets the newest execution end later.
+func (t *timeline) delay(by time.Duration, isWork bool) {
+	t.busyUntil = t.busyUntil.Add(by)
+	if !isWork {
+		t.runUntil = t.busyUntil
+	}
 }
 
 // applyOverlap returns when a new execution starts, given the job's policy for executions that
 // overlap, and records how long the job is then busy. If the policy refuses the execution, it
 // returns the zero Time, a status and a reason.
-func (t *timeline) applyOverlap(policy store.Overlap, due, start time.Time, bufferMax int) (time.Time, store.Status, store.Reason) {
+func (t *timeline) applyOverlap(policy store.Overlap, due, start time.Time, bufferMax int, isWork bool) (time.Time, store.Status, store.Reason) {
 	for len(t.waiting) > 0 && !t.waiting[0].After(due) { // it has started by now
 		t.waiting = t.waiting[1:]
 	}
@@ -213,17 +222,20 @@ func (t *timeline) applyOverlap(policy store.Overlap, due, start time.Time, buff
 		t.busyUntil = later(t.busyUntil, start.Add(t.duration))
 	case !t.busyUntil.After(due) || stopsEarlier(policy): // the job is idle, or the running execution is stopped
 		t.busyUntil = start.Add(t.duration)
-	case policy == store.Overlap_OVERLAP_QUEUE,
+	case policy == store.Overlap_OVERLAP_QUEUE, !t.runUntil.After(due),
 		policy == store.Overlap_OVERLAP_BUFFER_ONE && len(t.waiting) == 0,
 		policy == store.Overlap_OVERLAP_BUFFER_ALL && len(t.waiting) < bufferMax:
 		start = later(start, t.busyUntil)
-		t.waiting = append(t.waiting, start)
+		if !isWork {
+			t.waiting = append(t.waiting, start)
+		}
 		t.busyUntil = start.Add(t.duration)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL: // the buffer is full
 		return time.Time{}, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER
 	default:
 		return time.Time{}, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP
 	}
+	t.delay(0, isWork)
 	return start, 0, 0 // not refused, so no status or reason
 }
 

@@ -17,6 +17,7 @@ type Trigger struct {
 	IsDue       bool      // its time has come, and it waits for something else
 	Held        bool      // a pause of its job holds it
 	GroupPaused bool
+	IsWork      bool // it stands in for no due time
 }
 
 // group runs the executions of one group in order. As in the state machine, only the first that waits asks for its
@@ -26,6 +27,8 @@ type group struct {
 	rate      int // how many start within the job's Per; 0 = any number
 	waiting   []member
 	ends      []time.Time // of those that have a start, in order
+	workEnds  []time.Time // likewise, only of work
+	workWaits int         // how many of waiting are work
 	lastStart time.Time
 	stoppedAt time.Time // the newest due time that stops a run
 }
@@ -35,6 +38,7 @@ type member struct {
 	listedAt  int // its position in Result.Fires; -1 if it is not listed
 	limit     int // how many of the group may run at once with it; 0 = any number
 	earliest  time.Time
+	isWork    bool
 	series    *job      // nil for a trigger
 	stoppedAt time.Time // when the next run stops it; zero if none does
 }
@@ -114,13 +118,13 @@ func (s *simulation) addNextTrigger() {
 		fire.Reason = store.Reason_REASON_PAUSED
 		s.addExecution(fire, time.Time{})
 	case t.Group != "" || j.Parallel > 0:
-		s.joinGroup(j, fire, earliest)
+		s.joinGroup(j, fire, earliest, t.IsWork)
 	default:
 		policy := store.Overlap_OVERLAP_QUEUE
 		if j.TriggersOverlap {
 			policy = store.Overlap_OVERLAP_ALLOW_ALL
 		}
-		j.decideStart(&fire, policy, due, earliest, s.limits)
+		j.decideStart(&fire, policy, due, earliest, s.limits, t.IsWork)
 		end := fire.Start.Add(j.Typical)
 		s.addExecution(fire, end)
 		s.queueFirstFollowers(j, fire.Start, end)
@@ -128,15 +132,19 @@ func (s *simulation) addNextTrigger() {
 }
 
 // joinGroup puts a trigger at the end of its group. takeNextTurn sets its start.
-func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time) {
+func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time, isWork bool) {
 	g := j.groupNamed(fire.Group)
 	limit := j.PerGroup
 	if fire.Group == "" {
 		limit = j.Parallel
 	}
-	fire.Overlap = limit > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= limit
+	unfinished, _ := g.unfinishedAt(fire.Due)
+	fire.Overlap = limit > 0 && unfinished >= limit
 	listedAt := s.addDueTimes(fire, 1)
-	s.waitIn(g, member{listedAt: listedAt, limit: limit, earliest: earliest})
+	if isWork {
+		g.workWaits++
+	}
+	s.waitIn(g, member{listedAt: listedAt, limit: limit, earliest: earliest, isWork: isWork})
 }
 
 func (j *job) groupNamed(name string) *group {
@@ -159,10 +167,13 @@ func (s *simulation) waitIn(g *group, m member) {
 	}
 }
 
-// unfinishedAt counts the group's triggers that have a start, and end after a time.
-func (g *group) unfinishedAt(at time.Time) int {
-	ended, _ := slices.BinarySearchFunc(g.ends, at.Add(1), time.Time.Compare)
-	return len(g.ends) - ended
+// unfinishedAt counts the group's members that wait, or end after a time, and how many of them are work.
+func (g *group) unfinishedAt(at time.Time) (all, work int) {
+	countAfter := func(ends []time.Time) int {
+		ended, _ := slices.BinarySearchFunc(ends, at.Add(1), time.Time.Compare)
+		return len(ends) - ended
+	}
+	return len(g.waiting) + countAfter(g.ends), g.workWaits + countAfter(g.workEnds)
 }
 
 // queueTurn gives a group its next turn as soon as it has room, and its rate allows a start.
@@ -198,6 +209,10 @@ func (s *simulation) takeNextTurn() {
 	}
 	g.waiting = g.waiting[1:]
 	g.ends = append(g.ends, x.end)
+	if first.isWork {
+		g.workWaits--
+		g.workEnds = append(g.workEnds, x.end)
+	}
 	g.lastStart = x.at
 	s.starts.Push(x)
 	s.queueFirstFollowers(j, x.at, x.end)

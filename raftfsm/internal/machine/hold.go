@@ -72,8 +72,8 @@ func (e *entry) isHeldOutOfTurn(job *jobState, x *store.Execution) bool {
 }
 
 // keepPlaceInLine lets a retry that gives up its turn rank before the executions that have waited behind it.
-func keepPlaceInLine(x *store.Execution) {
-	if store.WokenFrom(x) == 0 {
+func (job *jobState) keepPlaceInLine(x *store.Execution) {
+	if store.WokenFrom(x) == 0 && job.countUnfinished() > 1 {
 		x.ReadyAt = min(x.ReadyAt, cmp.Or(x.TriggerTime, x.Due))
 	}
 }

@@ -155,8 +155,8 @@ func (e *entry) eachOverlapping(job *jobState, x *store.Execution, fn func(ledge
 // electionMax is how late the loss of only the leader can make a run.
 const electionMax = 10 * second
 
-// outageHeldUp reports whether an older execution might have ended before the due time of x, but for the outage that makes
-// x late. An attempt that has run all the while is not held up.
+// outageHeldUp reports whether an older execution has begun, and might have ended before the due time of x, but for the
+// outage that makes x late. An attempt that has run all the while is not held up.
 func (e *entry) outageHeldUp(older, x *store.Execution) bool {
 	if !e.isLateRun(x) || older.CreatedAt > x.Due {
 		return false
@@ -166,14 +166,20 @@ func (e *entry) outageHeldUp(older, x *store.Execution) bool {
 		return true
 	case older.ReadyAt > x.Due:
 		return false
-	case older.Wait != onNode:
-		return isActive(older)
+	case older.Wait != onNode || e.beganAfterRestart(older, x.Due): // the time of its retry has passed in the outage
+		return last != nil
 	}
 	for node, sess := range e.m.sessions {
 		// After an outage of all nodes, the leader may plan before it has heard that the attempt's node has restarted, too.
-		if sess.At > x.Due+electionMax || (node == older.Node && (sess.At > x.Due || sess.Held)) {
+		if sess.At > x.Due+electionMax || (node == older.Node && (sess.Held || sess.Incarnation != older.Incarnation)) {
 			return true
 		}
 	}
 	return false
+}
+
+// beganAfterRestart reports whether the process that has an attempt has started after a time.
+func (e *entry) beganAfterRestart(x *store.Execution, after int64) bool {
+	sess := e.m.sessions[x.Node]
+	return sess != nil && sess.Incarnation == x.Incarnation && sess.At > after
 }

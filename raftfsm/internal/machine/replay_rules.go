@@ -303,7 +303,7 @@ const (
 const (
 	// Work waits for its turn, unless an overlap policy was chosen for items.
 	workIsNotSkipped = levelRule(command.Level10*rulesPerLevel + iota)
-	// A due time waits behind work and backfills, and a late one also behind what the outage has held up.
+	// A due time waits behind work and backfills, and a late one also behind what the outage has interrupted.
 	runsWaitBehindOtherWork
 	// An item without a group gives up its turn while it sleeps.
 	sleepersGiveUpTurn

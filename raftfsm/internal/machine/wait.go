@@ -184,7 +184,7 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 		job.state.Queued++
 		err = e.deactivate(job, exec, x)
 	case e.isHeldOutOfTurn(job, x):
-		keepPlaceInLine(x)
+		job.keepPlaceInLine(x)
 		err = e.giveUpTurn(job, exec, x)
 	default:
 		err = e.releaseSlot(x)

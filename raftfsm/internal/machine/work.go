@@ -30,14 +30,7 @@ func standsInForRun(def *store.Definition, x *store.Execution) bool {
 func (e *entry) noteIfWorkWaits(job *jobState, x *store.Execution) {
 	def := job.definition()
 	hasOwnPolicy := x.HasOverlap || def.HasTriggerOverlap || runsInParallel(def, x)
-	x.WaitsForTurn = !hasOwnPolicy && mayRefuse(def.Overlap) && !job.overlapIsForItems() && !isRunByHand(def, x) && e.follows(workIsNotSkipped)
-}
-
-// overlapIsForItems reports whether the program has set Job.Overlap although the job has no due times.
-func (job *jobState) overlapIsForItems() bool {
-	def := job.definition()
-	isChosen := def.Overlap != store.Overlap_OVERLAP_SKIP || def.SkipIsChosen
-	return isChosen && def.Schedule == "" && !store.HasGroupSeries(job.state)
+	x.WaitsForTurn = !hasOwnPolicy && mayRefuse(def.Overlap) && !store.OverlapIsForItems(def, job.state) && !isRunByHand(def, x) && e.follows(workIsNotSkipped)
 }
 
 // mayRefuse reports whether an overlap policy skips or drops new executions.

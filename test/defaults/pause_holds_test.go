@@ -1,0 +1,91 @@
+package defaults
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// An operator pauses a job whose provider is down, tries the repair by hand, and resumes.
+func TestPauseHoldsRetriesAndLetsARepairBeTried(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var d diary
+		var isUp atomic.Bool
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			d.note("[", string(x.Payload), "]")
+			if !isUp.Load() {
+				return rig.ErrBoom
+			}
+			return nil
+		})
+		r.MustPut(chronos.Job{Schedule: yearly, Retry: chronos.Retry{MaxAttempts: 3, Initial: time.Minute, NoJitter: true, MaxElapsed: 10 * time.Minute}})
+		r.Start()
+		failed := r.MustTrigger("job", chronos.TriggerRequest{Payload: []byte("old"), MaxAttempts: 1})
+		for i := range 3 {
+			r.MustTrigger("job", item(i))
+			time.Sleep(time.Second)
+		}
+		r.Must(r.Pause(r.Ctx, "job", "the provider is down"))
+		time.Sleep(time.Hour)
+		d.want(t, "in the pause", "[old] [0]")
+
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		time.Sleep(time.Hour)
+		_, err := r.RedriveAll(r.Ctx, chronos.Query{Job: "job"})
+		r.Must(err)
+		time.Sleep(time.Minute)
+		d.want(t, "after a run by hand and a bulk redrive", "[old] [0] []")
+
+		isUp.Store(true)
+		r.Must(r.Cancel(r.Ctx, failed.ID))
+		_, err = r.Redrive(r.Ctx, failed.ID)
+		r.Must(err)
+		time.Sleep(time.Minute)
+		d.want(t, "after a redrive by ID", "[old] [0] [] [old]")
+
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(time.Minute)
+		d.want(t, "after the pause", "[old] [0] [] [old] [0] [1] [2] []")
+	})
+}
+
+// The node of a retry counts MaxElapsed, too, and so must know of the pause.
+func TestPauseLeavesAQueueItsTimeForRetries(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{Parallel: 2, Retry: chronos.Retry{MaxAttempts: 99, Initial: time.Minute, Max: time.Minute, NoJitter: true, MaxElapsed: 270 * time.Second}})
+		r.Start()
+		for i := range 5 {
+			r.MustTrigger("job", item(i))
+		}
+		time.Sleep(time.Minute + 59*time.Second)
+		r.Must(r.PauseWith(r.Ctx, "job", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
+		time.Sleep(59 * time.Minute)
+		wantCalls(r, "in the pause", 5*2)
+		time.Sleep(time.Hour)
+		wantCalls(r, "in the end", 5*5)
+	})
+}
+
+// Items with a time wait for the resume outside the job's queue.
+func TestWorkFromAPauseStaysBehindEarlierDelayedItems(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var d diary
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error { d.note(string(x.Payload)); return nil })
+		r.MustPut(chronos.Job{})
+		r.Start()
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.MustTrigger("job", chronos.TriggerRequest{Payload: []byte("1"), At: time.Now().Add(time.Second)})
+		time.Sleep(time.Minute)
+		r.MustTrigger("job", item(2))
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(time.Minute)
+		d.want(t, "order", "1 2")
+	})
+}
