@@ -91,7 +91,10 @@ type line struct {
 	At     time.Time
 	Token  uint64
 	Rows   []chronos.Execution
-	Status *struct{ Level int }
+	Status *struct {
+		Level   int
+		Members []struct{ Differs bool }
+	}
 }
 
 type order struct {

@@ -167,6 +167,12 @@ func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error
 	case "trigger":
 		_, err := s.Trigger(ctx, o.Job.ID, o.Trigger)
 		return err
+	case "pause":
+		return s.PauseWith(ctx, o.Job.ID, chronos.PauseOptions{})
+	case "resume":
+		return s.Resume(ctx, o.Job.ID)
+	case "raise": // the last release lacks the method
+		return any(s).(interface{ RaiseLevel(context.Context) error }).RaiseLevel(ctx)
 	case "status":
 		st := s.Status()
 		if st.Err != nil {
