@@ -77,7 +77,9 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.HasTriggerOverlap = true
 		def.TriggerOverlap, _ = storedValue(overlapNames, j.TriggerOverlap)
 	}
-	def.SkipIsChosen = j.Overlap == OverlapSkip && skipNeedsChoice(def)
+	if j.Overlap == OverlapSkip && skipNeedsChoice(def) {
+		store.ChooseSkip(def)
+	}
 	if overlap == store.Overlap_OVERLAP_BUFFER_ALL || j.TriggerOverlap == OverlapBufferAll {
 		def.BufferMax = int64(cmp.Or(j.BufferMax, bufferMax))
 	}
@@ -193,7 +195,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int(r.MaxLost),
 		}
 	}
-	if def.QueueLateRuns || (skipNeedsChoice(def) && !def.SkipIsChosen) {
+	if def.QueueLateRuns || (skipNeedsChoice(def) && !store.SkipIsChosen(def)) {
 		j.Overlap = "" // a Put would take OverlapSkip for a choice
 	}
 	if def.HasTriggerOverlap {

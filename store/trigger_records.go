@@ -166,8 +166,3 @@ func (r *Reader) NextJobWithOwedWork(from string) (job string, err error) {
 	return r.nextJobWith(prefixOwed, from)
 }
 
-// OverlapIsForItems reports whether the program has set Job.Overlap although the job has no due times.
-func OverlapIsForItems(def *Definition, st *Schedule) bool {
-	isChosen := def.Overlap != Overlap_OVERLAP_SKIP || def.SkipIsChosen
-	return isChosen && def.Schedule == "" && !HasGroupSeries(st)
-}

@@ -10,14 +10,12 @@
 package command
 
 import (
+	store "github.com/chronos-go/chronos/store"
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-
-	store "github.com/chronos-go/chronos/store"
 )
 
 const (

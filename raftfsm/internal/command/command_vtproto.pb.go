@@ -7,13 +7,11 @@ package command
 import (
 	binary "encoding/binary"
 	fmt "fmt"
-	io "io"
-
+	store "github.com/chronos-go/chronos/store"
 	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
 	proto "google.golang.org/protobuf/proto"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-
-	store "github.com/chronos-go/chronos/store"
+	io "io"
 )
 
 const (

@@ -11,12 +11,11 @@
 package record
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -889,7 +888,7 @@ type Definition struct {
 	RunOnFullDisk bool `protobuf:"varint,31,opt,name=run_on_full_disk,json=runOnFullDisk,proto3" json:"run_on_full_disk,omitempty"` // the job also starts while the disk is full
 	// From feature level 4 on.
 	Follow             *Follow `protobuf:"bytes,32,opt,name=follow,proto3" json:"follow,omitempty"`                                                                      // the job runs after other jobs
-	TriggerOverlap     Overlap `protobuf:"varint,33,opt,name=trigger_overlap,json=triggerOverlap,proto3,enum=chronos.store.v1.Overlap" json:"trigger_overlap,omitempty"` // overlap policy of triggers, instead of the job's
+	TriggerOverlap     Overlap `protobuf:"varint,33,opt,name=trigger_overlap,json=triggerOverlap,proto3,enum=chronos.store.v1.Overlap" json:"trigger_overlap,omitempty"` // overlap policy of triggers, instead of the job's; without has_trigger_overlap, see ChooseSkip
 	HasTriggerOverlap  bool    `protobuf:"varint,34,opt,name=has_trigger_overlap,json=hasTriggerOverlap,proto3" json:"has_trigger_overlap,omitempty"`
 	PauseAfterFailures int32   `protobuf:"varint,35,opt,name=pause_after_failures,json=pauseAfterFailures,proto3" json:"pause_after_failures,omitempty"` // pause the job after so many failures in a row; 0 = never
 	RateLimit          int64   `protobuf:"varint,36,opt,name=rate_limit,json=rateLimit,proto3" json:"rate_limit,omitempty"`                              // at most so many attempts with the concurrency key start within rate_period; 0 = unlimited
@@ -904,10 +903,7 @@ type Definition struct {
 	QueueLateRuns bool  `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
 	RatePerGroup  int64 `protobuf:"varint,95,opt,name=rate_per_group,json=ratePerGroup,proto3" json:"rate_per_group,omitempty"`    // at most so many attempts of one named group start within rate_period; 0 = unlimited
 	// From feature level 9 on.
-	Expires int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
-	// The job has no schedule and no trigger_overlap, and its program has written OVERLAP_SKIP. It acts from feature level 10
-	// on, but is stored at any level, so that the job keeps its meaning when the level rises. Older nodes keep it unread.
-	SkipIsChosen  bool `protobuf:"varint,97,opt,name=skip_is_chosen,json=skipIsChosen,proto3" json:"skip_is_chosen,omitempty"`
+	Expires       int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1248,13 +1244,6 @@ func (x *Definition) GetExpires() int64 {
 		return x.Expires
 	}
 	return 0
-}
-
-func (x *Definition) GetSkipIsChosen() bool {
-	if x != nil {
-		return x.SkipIsChosen
-	}
-	return false
 }
 
 // Follow says after which executions of other jobs a job runs.
@@ -8761,7 +8750,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xc6\r\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xa0\r\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -8817,8 +8806,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
 	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\x12$\n" +
 	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\x12\x18\n" +
-	"\aexpires\x18` \x01(\x03R\aexpires\x12$\n" +
-	"\x0eskip_is_chosen\x18a \x01(\bR\fskipIsChosen\"\x91\x01\n" +
+	"\aexpires\x18` \x01(\x03R\aexpires\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +

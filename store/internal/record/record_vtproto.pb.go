@@ -7,11 +7,10 @@ package record
 import (
 	binary "encoding/binary"
 	fmt "fmt"
-	io "io"
-	math "math"
-
 	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	io "io"
+	math "math"
 )
 
 const (
@@ -50,18 +49,6 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
-	}
-	if m.SkipIsChosen {
-		i--
-		if m.SkipIsChosen {
-			dAtA[i] = 1
-		} else {
-			dAtA[i] = 0
-		}
-		i--
-		dAtA[i] = 0x6
-		i--
-		dAtA[i] = 0x88
 	}
 	if m.Expires != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Expires))
@@ -7385,9 +7372,6 @@ func (m *Definition) SizeVT() (n int) {
 	if m.Expires != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Expires))
 	}
-	if m.SkipIsChosen {
-		n += 3
-	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -11178,26 +11162,6 @@ func (m *Definition) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
-		case 97:
-			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field SkipIsChosen", wireType)
-			}
-			var v int
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				v |= int(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-			m.SkipIsChosen = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
