@@ -259,7 +259,8 @@ type Backups struct {
 	// be more, because the earlier writer may still be alive.
 	Keep int
 	// KeepDays keeps the last backup of each day (UTC) for this many days, and the last backup of each hour for
-	// one day. RestoreBefore can then undo older mistakes. Default 0: only Keep applies. 7 is a good choice.
+	// one day. RestoreBefore can then undo older mistakes. Default 7; if it is negative, only Keep applies. Data that
+	// [Scheduler.Erase] has removed stays in these backups for up to a day longer than KeepDays.
 	KeepDays int
 	// CloseTimeout is how long the last backup may take, including its verification. The default fits the shutdown
 	// into ten seconds: 7 s if no handler was running, and 1.4 s after a drain of 7 s. If you set it, give the process
@@ -298,6 +299,7 @@ type Backups struct {
 const (
 	defaultBackupInterval = 5 * time.Minute
 	defaultBackupKeep     = 24
+	defaultBackupKeepDays = 7
 )
 
 // withDefaults checks the options and fills in the defaults.
@@ -308,7 +310,6 @@ func (b Backups) withDefaults() (Backups, error) {
 	if err := cmp.Or(
 		checkAmount("Options.Backups.Interval", b.Interval),
 		checkAmount("Options.Backups.Keep", b.Keep),
-		checkAmount("Options.Backups.KeepDays", b.KeepDays),
 		checkAmount("Options.Backups.CloseTimeout", b.CloseTimeout),
 	); err != nil {
 		return b, err
@@ -330,6 +331,7 @@ func (b Backups) withDefaults() (Backups, error) {
 	}
 	b.Interval = cmp.Or(b.Interval, defaultBackupInterval)
 	b.Keep = cmp.Or(b.Keep, defaultBackupKeep)
+	b.KeepDays = cmp.Or(b.KeepDays, defaultBackupKeepDays)
 	return b, nil
 }
 

@@ -132,9 +132,8 @@ func ExampleBackups() {
 			panic(err)
 		}
 		s, err := chronos.New(chronos.Options{Dir: dir, Backups: &chronos.Backups{
-			Store:    backup.Dir(filepath.Join(volume, "chronos")),
-			Restore:  &chronos.RestoreOptions{CarryOn: true},
-			KeepDays: 7,
+			Store:   backup.Dir(filepath.Join(volume, "chronos")),
+			Restore: &chronos.RestoreOptions{CarryOn: true},
 		}})
 		if err != nil {
 			panic(err)
@@ -204,7 +203,7 @@ func withBackups() (volume, dir string, mistake time.Time) {
 	must(err)
 	must(os.Mkdir(filepath.Join(volume, "chronos"), 0o700))
 	production := chronos.Options{InMemory: true, Backups: &chronos.Backups{
-		Store: backup.Dir(filepath.Join(volume, "chronos")), Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7,
+		Store: backup.Dir(filepath.Join(volume, "chronos")), Restore: &chronos.RestoreOptions{CarryOn: true},
 	}}
 	s, err := chronos.New(production)
 	must(err)
@@ -225,7 +224,6 @@ func ExampleBackups_goBack() {
 	s, err := chronos.New(chronos.Options{Dir: dir, Backups: &chronos.Backups{
 		Store:         backup.Dir(filepath.Join(volume, "chronos")),
 		Restore:       &chronos.RestoreOptions{CarryOn: true},
-		KeepDays:      7,
 		RestoreBefore: mistake,
 	}})
 	if err != nil {

@@ -122,7 +122,7 @@ func ExampleCluster_singleReplica() {
 			ID: "orders", Listen: ":7946", Secrets: []chronos.Secret{secret},
 			Discover: chronos.DNS("orders-peers:7946"), Replicas: 1, Voters: 1, Ephemeral: true,
 		},
-		Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7},
+		Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}},
 	})
 	if err == nil {
 		err = errors.Join(s.Run(ctx), s.Close())

@@ -33,7 +33,7 @@ func ExampleBackups_oneMachine() {
 		s, err := chronos.NewContext(ctx, chronos.Options{
 			Dir:     dir,
 			Probes:  &probes,
-			Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7},
+			Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}},
 		})
 		if err != nil {
 			panic(err)

@@ -21,7 +21,7 @@ func ExampleDir() {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		panic(err)
 	}
-	s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: backup.Dir(dir), KeepDays: 7}})
+	s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: backup.Dir(dir)}})
 	if err != nil {
 		panic(err)
 	}

@@ -27,7 +27,7 @@ func ExampleNew() {
 		panic(err)
 	}
 	for range 2 { // the second scheduler has the job from the backup of the first
-		s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: encrypted, Restore: &chronos.RestoreOptions{}, KeepDays: 7}})
+		s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: encrypted, Restore: &chronos.RestoreOptions{}}})
 		if err != nil {
 			panic(err)
 		}

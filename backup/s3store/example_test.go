@@ -17,7 +17,7 @@ func ExampleNew() {
 	if err != nil {
 		panic(err)
 	}
-	options := chronos.Options{Dir: "data/chronos", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}}
+	options := chronos.Options{Dir: "data/chronos", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}}}
 	fmt.Println(options.Backups.Store != nil)
 	// Output: true
 }
@@ -31,9 +31,8 @@ func Example() {
 			return nil, err
 		}
 		return chronos.New(chronos.Options{Dir: "data/chronos", Backups: &chronos.Backups{
-			Store:    bucket,
-			Restore:  &chronos.RestoreOptions{CarryOn: true}, // queued work runs after a restore
-			KeepDays: 7,
+			Store:   bucket,
+			Restore: &chronos.RestoreOptions{CarryOn: true}, // queued work also runs after a crash
 		}})
 	}
 	s, err := open()

@@ -73,7 +73,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	backups := &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}
+	backups := &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
 	backups.CloseTimeout = 10 * time.Second // fits into the grace period of the manifests
 	s, err := chronos.NewContext(ctx, chronos.Options{
 		Dir: *dir, Owner: "example", Cluster: cluster, Backups: backups, Probes: &probes, Around: []chronos.Around{metrics.Around},

@@ -433,7 +433,7 @@ func TestBackupOptions(t *testing.T) {
 	s := newShelf()
 	for field, b := range map[string]chronos.Backups{
 		"Store": {}, "Interval": {Store: s, Interval: time.Millisecond}, "Keep": {Store: s, Keep: -1}, "ReadOnly": {Store: s, ReadOnly: true},
-		"KeepDays": {Store: s, KeepDays: -1}, "CloseTimeout": {Store: s, CloseTimeout: -1}, "Required": {Store: s, Required: true},
+		"CloseTimeout": {Store: s, CloseTimeout: -1}, "Required": {Store: s, Required: true},
 		"RestoreBefore": {Store: s, RestoreBefore: time.Now()},
 	} {
 		_, err := chronos.New(chronos.Options{InMemory: true, Backups: &b})
