@@ -83,6 +83,8 @@ type (
 	NotableList = record.NotableList
 	// Pruned says up to which time retention has removed executions, of one job or of all.
 	Pruned = record.Pruned
+	// Retention is the record retention/last: the limits of history that programs have last set in their options.
+	Retention = record.Retention
 	// Events is the record events/{number of the first}: what a log entry has changed.
 	Events = record.Events
 	// RemovedEvents is the record indexes/events: the newest event that retention has removed.

@@ -201,6 +201,7 @@ type Command struct {
 	//	*Command_MakeUp
 	//	*Command_KeepPayload
 	//	*Command_DropResults
+	//	*Command_NoteRetention
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -735,6 +736,15 @@ func (x *Command) GetDropResults() *DropResults {
 	return nil
 }
 
+func (x *Command) GetNoteRetention() *NoteRetention {
+	if x != nil {
+		if x, ok := x.Body.(*Command_NoteRetention); ok {
+			return x.NoteRetention
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -939,6 +949,10 @@ type Command_DropResults struct {
 	DropResults *DropResults `protobuf:"bytes,210,opt,name=drop_results,json=dropResults,proto3,oneof"`
 }
 
+type Command_NoteRetention struct {
+	NoteRetention *NoteRetention `protobuf:"bytes,215,opt,name=note_retention,json=noteRetention,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1038,6 +1052,8 @@ func (*Command_MakeUp) isCommand_Body() {}
 func (*Command_KeepPayload) isCommand_Body() {}
 
 func (*Command_DropResults) isCommand_Body() {}
+
+func (*Command_NoteRetention) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -5445,6 +5461,59 @@ func (x *DropResults) GetBefore() int64 {
 	return 0
 }
 
+// NoteRetention stores the limits of history that a program has set. From feature level 10 on.
+type NoteRetention struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Set           *store.Retention       `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`             // its fields that are not 0 replace the stored ones
+	Inherited     *store.Retention       `protobuf:"bytes,2,opt,name=inherited,proto3" json:"inherited,omitempty"` // from the node's notes; it stands in for the record if there is none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteRetention) Reset() {
+	*x = NoteRetention{}
+	mi := &file_raftfsm_command_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteRetention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteRetention) ProtoMessage() {}
+
+func (x *NoteRetention) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteRetention.ProtoReflect.Descriptor instead.
+func (*NoteRetention) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *NoteRetention) GetSet() *store.Retention {
+	if x != nil {
+		return x.Set
+	}
+	return nil
+}
+
+func (x *NoteRetention) GetInherited() *store.Retention {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5454,7 +5523,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5466,7 +5535,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5479,7 +5548,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 // Result is the answer to one command.
@@ -5501,7 +5570,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5513,7 +5582,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5526,7 +5595,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Result) GetCode() Code {
@@ -5610,7 +5679,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5622,7 +5691,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5635,7 +5704,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5667,7 +5736,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5679,7 +5748,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5692,7 +5761,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5751,7 +5820,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5832,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5845,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -5834,7 +5903,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5846,7 +5915,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5859,7 +5928,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -5956,7 +6025,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5968,7 +6037,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5981,7 +6050,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Heard) GetNode() string {
@@ -6046,7 +6115,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x9a\x19\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xe7\x19\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -6109,7 +6178,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x04shed\x18\xc8\x01 \x01(\v2\x18.chronos.raftfsm.v1.ShedH\x00R\x04shed\x126\n" +
 	"\amake_up\x18\xc9\x01 \x01(\v2\x1a.chronos.raftfsm.v1.MakeUpH\x00R\x06makeUp\x12E\n" +
 	"\fkeep_payload\x18\xca\x01 \x01(\v2\x1f.chronos.raftfsm.v1.KeepPayloadH\x00R\vkeepPayload\x12E\n" +
-	"\fdrop_results\x18\xd2\x01 \x01(\v2\x1f.chronos.raftfsm.v1.DropResultsH\x00R\vdropResultsB\x06\n" +
+	"\fdrop_results\x18\xd2\x01 \x01(\v2\x1f.chronos.raftfsm.v1.DropResultsH\x00R\vdropResults\x12K\n" +
+	"\x0enote_retention\x18\xd7\x01 \x01(\v2!.chronos.raftfsm.v1.NoteRetentionH\x00R\rnoteRetentionB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -6482,7 +6552,10 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vDropResults\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x16\n" +
-	"\x06before\x18\x03 \x01(\x03R\x06before\"\t\n" +
+	"\x06before\x18\x03 \x01(\x03R\x06before\"y\n" +
+	"\rNoteRetention\x12-\n" +
+	"\x03set\x18\x01 \x01(\v2\x1b.chronos.store.v1.RetentionR\x03set\x129\n" +
+	"\tinherited\x18\x02 \x01(\v2\x1b.chronos.store.v1.RetentionR\tinherited\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +
@@ -6561,7 +6634,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -6621,29 +6694,31 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*MakeUp)(nil),           // 55: chronos.raftfsm.v1.MakeUp
 	(*KeepPayload)(nil),      // 56: chronos.raftfsm.v1.KeepPayload
 	(*DropResults)(nil),      // 57: chronos.raftfsm.v1.DropResults
-	(*Barrier)(nil),          // 58: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 59: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 60: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 61: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 62: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 63: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 64: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 65: chronos.store.v1.Notable
-	(store.Status)(0),        // 66: chronos.store.v1.Status
-	(store.Reason)(0),        // 67: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 68: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 69: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 70: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 71: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 72: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 73: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 74: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 75: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 76: chronos.store.v1.AttemptLog
+	(*NoteRetention)(nil),    // 58: chronos.raftfsm.v1.NoteRetention
+	(*Barrier)(nil),          // 59: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 60: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 61: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 62: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 63: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 64: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 65: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 66: chronos.store.v1.Notable
+	(store.Status)(0),        // 67: chronos.store.v1.Status
+	(store.Reason)(0),        // 68: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 69: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 70: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 71: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 72: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 73: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 74: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 75: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 76: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 77: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),  // 78: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	65, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	66, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	6,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	7,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -6659,7 +6734,7 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	42, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	45, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
 	54, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	58, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	59, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	29, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	33, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	34, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -6694,45 +6769,48 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	55, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
 	56, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
 	57, // 51: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	66, // 52: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	67, // 53: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	68, // 54: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 55: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	5,  // 56: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 57: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 58: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 59: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	10, // 60: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	69, // 61: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	70, // 62: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	71, // 63: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 64: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	5,  // 65: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 66: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	69, // 67: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	66, // 68: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	72, // 69: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	73, // 70: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	74, // 71: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	75, // 72: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	38, // 73: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	67, // 74: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	51, // 75: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	50, // 76: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	72, // 77: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	76, // 78: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 79: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	66, // 80: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	60, // 81: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	62, // 82: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	64, // 83: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	60, // 84: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	62, // 85: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	86, // [86:86] is the sub-list for method output_type
-	86, // [86:86] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	58, // 52: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
+	67, // 53: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	68, // 54: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	69, // 55: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 56: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	5,  // 57: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 58: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 59: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 60: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10, // 61: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	70, // 62: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	71, // 63: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	72, // 64: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 65: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,  // 66: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 67: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	70, // 68: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	67, // 69: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	73, // 70: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	74, // 71: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	75, // 72: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	76, // 73: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	38, // 74: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	68, // 75: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	51, // 76: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	50, // 77: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	73, // 78: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	77, // 79: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	78, // 80: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	78, // 81: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,  // 82: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	67, // 83: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	61, // 84: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	63, // 85: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	65, // 86: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	61, // 87: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	63, // 88: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	89, // [89:89] is the sub-list for method output_type
+	89, // [89:89] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6791,6 +6869,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_MakeUp)(nil),
 		(*Command_KeepPayload)(nil),
 		(*Command_DropResults)(nil),
+		(*Command_NoteRetention)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -6808,7 +6887,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -8410,6 +8410,7 @@ type Restored struct {
 	EarlierLoss   int64                  `protobuf:"varint,8,opt,name=earlier_loss,json=earlierLoss,proto3" json:"earlier_loss,omitempty"`      // from when an earlier restore may have lost calls that nobody had time to repeat; 0 = none
 	RanSinceLoss  int64                  `protobuf:"varint,9,opt,name=ran_since_loss,json=ranSinceLoss,proto3" json:"ran_since_loss,omitempty"` // how long schedulers have run since the newest restore that has lost calls itself
 	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"`         // of the backup, at the time of the restore
+	StoppedAt     int64                  `protobuf:"varint,340,opt,name=stopped_at,json=stoppedAt,proto3" json:"stopped_at,omitempty"`          // when the writer of the backup stopped cleanly, if the restore was a restart; else 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8514,6 +8515,67 @@ func (x *Restored) GetKnownLevel() *KnownLevel {
 	return nil
 }
 
+func (x *Restored) GetStoppedAt() int64 {
+	if x != nil {
+		return x.StoppedAt
+	}
+	return 0
+}
+
+// Retention is the record retention/last: the limits that programs have last set in their options. 0 = none has set
+// that limit, and negative = no limit. From feature level 10 on.
+type Retention struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Age           int64                  `protobuf:"varint,1,opt,name=age,proto3" json:"age,omitempty"`
+	Count         int64                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Retention) Reset() {
+	*x = Retention{}
+	mi := &file_store_record_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Retention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Retention) ProtoMessage() {}
+
+func (x *Retention) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Retention.ProtoReflect.Descriptor instead.
+func (*Retention) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *Retention) GetAge() int64 {
+	if x != nil {
+		return x.Age
+	}
+	return 0
+}
+
+func (x *Retention) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // Opaque stands for a record that is copied without a look at its fields.
 type Opaque struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8523,7 +8585,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8535,7 +8597,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8548,7 +8610,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{74}
+	return file_store_record_proto_rawDescGZIP(), []int{75}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -8570,7 +8632,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8582,7 +8644,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8595,7 +8657,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{75}
+	return file_store_record_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8676,7 +8738,7 @@ type BareKey struct {
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8688,7 +8750,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8701,7 +8763,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{76}
+	return file_store_record_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -9541,7 +9603,7 @@ const file_store_record_proto_rawDesc = "" +
 	"restoredAt\"S\n" +
 	"\tCarriedOn\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\xb7\x02\n" +
+	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\xd7\x02\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x12\x1b\n" +
 	"\tbackup_at\x18\x02 \x01(\x03R\bbackupAt\x12\x1a\n" +
@@ -9553,7 +9615,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\fearlier_loss\x18\b \x01(\x03R\vearlierLoss\x12$\n" +
 	"\x0eran_since_loss\x18\t \x01(\x03R\franSinceLoss\x12=\n" +
 	"\vknown_level\x18\x10 \x01(\v2\x1c.chronos.store.v1.KnownLevelR\n" +
-	"knownLevel\"\b\n" +
+	"knownLevel\x12\x1e\n" +
+	"\n" +
+	"stopped_at\x18\xd4\x02 \x01(\x03R\tstoppedAt\"3\n" +
+	"\tRetention\x12\x10\n" +
+	"\x03age\x18\x01 \x01(\x03R\x03age\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count\"\b\n" +
 	"\x06Opaque\"\xe4\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -9708,7 +9775,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -9797,9 +9864,10 @@ var file_store_record_proto_goTypes = []any{
 	(*BackupClaims)(nil),  // 84: chronos.store.v1.BackupClaims
 	(*CarriedOn)(nil),     // 85: chronos.store.v1.CarriedOn
 	(*Restored)(nil),      // 86: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 87: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 88: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 89: chronos.store.v1.BareKey
+	(*Retention)(nil),     // 87: chronos.store.v1.Retention
+	(*Opaque)(nil),        // 88: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 89: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 90: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	16, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -9888,7 +9956,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   77,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
