@@ -137,8 +137,9 @@ func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
 	return s.RestoreWith(ctx, r, RestoreOptions{})
 }
 
-// RestoreOptions decide whether the unfinished work in a backup runs after a restore. The zero value runs nothing
-// from the past, as Restore does.
+// RestoreOptions decide whether the unfinished work in a backup runs after a restore, although it may have run since the
+// backup. The zero value runs nothing from the past, as Restore does. After a clean stop, Backups.Restore needs no option to
+// keep all work.
 type RestoreOptions struct {
 	// CarryOn treats the time since the backup as an outage. Queued executions and delayed items run,
 	// attempts that were running are repeated as after a crash, and Job.Misfire decides about the due
@@ -185,7 +186,7 @@ type Restored struct {
 	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
 	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
 	// tell what has happened since. It can be wrong if a process ran while it could neither write to the store
-	// nor delete from it.
+	// nor delete from it. The work of that process then runs again, even under AtMostOnce.
 	Complete bool
 	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
 	// Complete is set, and otherwise usually equals Backup.
@@ -195,7 +196,8 @@ type Restored struct {
 	RepeatFrom time.Time
 	// Missed is how many due times and items the restore has recorded as missed, and Lost how many unfinished
 	// executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, that happens only to
-	// jobs with AtMostOnce. Executions of following jobs (Job.Follow) that are missed later do not count.
+	// jobs with AtMostOnce, and in a restart (see Backups.Restore) to none. Executions of following jobs (Job.Follow) that
+	// are missed later do not count.
 	Missed, Lost uint64
 }
 
@@ -269,8 +271,12 @@ type Backups struct {
 	// If the last backup fails, no other node goes on, and Restore or Cluster.Ephemeral is set, Close returns an error.
 	CloseTimeout time.Duration
 	// Restore makes New load the newest backup if the scheduler or cluster has never had a job. That
-	// happens once, on one node, and New returns on no node before it is complete. To have queued work
-	// run, set CarryOn. Default nil: a new scheduler starts empty.
+	// happens once, on one node, and New returns on no node before it is complete. Default nil: a new scheduler
+	// starts empty.
+	//
+	// If that backup is the last one of a clean stop, the restore is a restart: waiting work runs, also under AtMostOnce,
+	// and Job.Misfire decides about the due times in between. After a crash, and with ReadOnly, RestoreBefore or
+	// RestoreOptions.Hold, such work runs only with CarryOn.
 	//
 	// Before that, New waits until the scheduler that writes to the store has closed or is gone. After
 	// Options.LockTimeout, New returns ErrLocked. Before you shorten LockTimeout, or give NewContext a deadline, read

@@ -209,8 +209,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	if wait != nil {
 		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
-	options := s.Options
-	sender := s.newLoader(options)
+	sender := s.newLoader()
 	sender.part.OnlyIfNew = true
 	if err := sender.send(ctx); errors.Is(err, errs.ErrConflict) {
 		return false, nil
@@ -218,7 +217,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 		sender.abort(ctx)
 		return false, err
 	}
-	b, err := s.prepareBest(ctx, plan, options)
+	b, err := s.prepareBest(ctx, plan)
 	if err != nil {
 		sender.abort(ctx)
 		return false, err
@@ -228,7 +227,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 			"Remove it, or to go back, change it", "before", before,
 			"advice", "remove the option, or follow https://github.com/chronos-go/chronos/blob/main/docs/runbook.md#roll-back-to-an-earlier-backup")
 	}
-	if s.ReadOnly && !options.Hold {
+	if s.ReadOnly && !s.Options.Hold {
 		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold",
 			"advice", "stop this copy, and restore it into an empty directory with RestoreOptions.Hold")
 	}
@@ -237,12 +236,15 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 
 // prepareBest prepares the first backup of a plan that is not damaged. The restored state counts all newer files as
 // its own, or it would mistake them for those of another writer.
-func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Options) (*preparedBackup, error) {
+func (s starter) prepareBest(ctx context.Context, plan restorePlan) (*preparedBackup, error) {
 	for _, f := range plan.files {
+		if f != plan.All[0] {
+			plan.stopped = time.Time{}
+		}
 		var b *preparedBackup
 		err := backups.Retry(ctx, s.Logger, func() error {
 			return backups.Read(ctx, s.Store, f.Name, func(r io.Reader) (err error) {
-				b, err = s.prepareBackup(ctx, r, options, max(s.JoinTimeout, commit.LevelPatience))
+				b, err = s.prepareBackup(ctx, r, s.treatmentFor(plan), max(s.JoinTimeout, commit.LevelPatience))
 				return err
 			})
 		})
@@ -253,9 +255,6 @@ func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Opti
 		}
 		if err != nil {
 			return nil, fmt.Errorf("chronos: this scheduler is new, and does not start without its backup: %w", err)
-		}
-		if f != plan.All[0] {
-			plan.stopped = time.Time{}
 		}
 		b.addStoreFacts(f.Time, plan.stopped)
 		if err = errs.Translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.Commits.Now())); err == nil {
@@ -270,6 +269,15 @@ func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Opti
 		return nil, fmt.Errorf("%w: each backup from before %s; choose a later Backups.RestoreBefore", errs.ErrCorrupt, plan.before.UTC().Format(time.RFC3339))
 	}
 	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", errs.ErrCorrupt, len(plan.files))
+}
+
+// treatmentFor makes the restore after a clean stop a restart, unless somebody wants to look at the backup first, or to
+// go back. A copy with ReadOnly knows of no stop, because it does not take the lock.
+func (s starter) treatmentFor(plan restorePlan) treatment {
+	if s.Options.Hold || !plan.before.IsZero() {
+		return treatment{Options: s.Options}
+	}
+	return treatment{Options: s.Options, restartsFrom: plan.stopped}
 }
 
 // goBack sets the backups after f aside, if the plan asks for that.

@@ -32,9 +32,9 @@ type loader struct {
 }
 
 // newLoader returns the loader of a new restore.
-func (rs *Restorer) newLoader(options Options) *loader {
+func (rs *Restorer) newLoader() *loader {
 	id := commit.CommandID()
-	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation(), CarryOn: options.CarryOn}}
+	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation()}}
 }
 
 // load copies a backup to all nodes, and drops its scratch store. After a failure, it removes the parts that were
@@ -53,7 +53,7 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 
 // sendAll commits the records of a backup in parts.
 func (l *loader) sendAll(ctx context.Context, b *preparedBackup) error {
-	l.part.CarryOn = l.part.CarryOn || b.counts.Sleeping > 0
+	l.part.CarryOn = b.carriesOn || b.counts.Sleeping > 0
 	err := b.recordRestore()
 	if err == nil {
 		err = l.addAll(ctx, b.scratch)

@@ -23,11 +23,22 @@ type preparedBackup struct {
 	counts  raftfsm.Settled
 	restore *store.Restored // what the state will say about its restore
 	stopped time.Time       // when its writer stopped cleanly, with this as its last backup; zero if unknown
+
+	carriesOn bool // the state keeps its unfinished executions
 }
+
+// A treatment says what becomes of the work in a backup.
+type treatment struct {
+	Options
+	// restartsFrom is the time of a clean stop since which nothing has run, if all work goes on as after a restart.
+	restartsFrom time.Time
+}
+
+func (t treatment) isRestart() bool { return !t.restartsFrom.IsZero() }
 
 // prepareBackup reads a backup into a temporary store, and brings it up to the present. patience is for members that
 // have yet to say which feature level they know.
-func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, options Options, patience time.Duration) (*preparedBackup, error) {
+func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, how treatment, patience time.Duration) (*preparedBackup, error) {
 	scratch, err := rs.openScratch()
 	if err != nil {
 		return nil, err
@@ -37,7 +48,7 @@ func (rs *Restorer) prepareBackup(ctx context.Context, r io.Reader, options Opti
 		err = rs.awaitBackupLevel(ctx, b.needs, patience)
 	}
 	if err == nil {
-		err = rs.bringToPresent(ctx, b, options)
+		err = rs.bringToPresent(ctx, b, how)
 	}
 	if err != nil {
 		return nil, errors.Join(err, rs.dropScratch(scratch))
@@ -63,24 +74,28 @@ func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 }
 
 // bringToPresent decides what becomes of the unfinished executions in a backup, and of the due times since.
-func (rs *Restorer) bringToPresent(ctx context.Context, b *preparedBackup, options Options) (err error) {
+func (rs *Restorer) bringToPresent(ctx context.Context, b *preparedBackup, how treatment) (err error) {
 	if err := raiseScratchLevel(b.scratch, max(rs.Commits.Node().Level(), b.needs.Level)); err != nil {
 		return errs.Translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
 	now := rs.Commits.Now()
 	floor := aboveEarlierFloors(tokenFloor(b.scratch.Applied().GetSequence(), time.Unix(0, b.head.At), now))
+	b.carriesOn = how.CarryOn || how.isRestart()
 	b.counts, err = raftfsm.PrepareRestore(ctx, b.scratch, raftfsm.Preparation{
 		Now: now.UnixNano(), DueSinceBackup: rs.missedSinceBackup(b.scratch, now),
-		CarryOn: options.CarryOn, IsMember: rs.isMember, Hold: options.Hold,
+		CarryOn: b.carriesOn, Restart: how.isRestart(), IsMember: rs.isMember, Hold: how.Hold,
 		TimeText: func(at int64) string { return timeFrom(at).Format(time.RFC3339) },
 	})
 	if err != nil {
 		return errs.Translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
 	b.restore = &store.Restored{
-		At: now.UnixNano(), BackupAt: b.head.At, Held: options.Hold,
+		At: now.UnixNano(), BackupAt: b.head.At, Held: how.Hold,
 		Sequence: max(floor, b.scratch.Applied().GetSequence()+1), // the preparation takes numbers, too
 		Missed:   b.counts.Missed, Lost: uint64(b.counts.Lost), KnownLevel: raftfsm.KnownLevelNow(b.head),
+	}
+	if how.isRestart() {
+		b.restore.StoppedAt = how.restartsFrom.UnixNano()
 	}
 	return nil
 }

@@ -45,8 +45,8 @@ func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) erro
 	if err := rs.requireEmpty(ctx); err != nil {
 		return err
 	}
-	sender := rs.newLoader(options)
-	backup, err := rs.prepareBackup(ctx, r, options, commit.LevelPatience)
+	sender := rs.newLoader()
+	backup, err := rs.prepareBackup(ctx, r, treatment{Options: options}, commit.LevelPatience)
 	if err != nil {
 		return err
 	}

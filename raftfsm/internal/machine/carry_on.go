@@ -21,8 +21,10 @@ func CarryOn(ctx context.Context, st *store.Store, now int64, dueSinceBackup Pas
 
 // beginOutage ends the sessions in a backup, and takes all attempts from their nodes.
 func (s *restorePreparer) beginOutage(ctx context.Context) error {
-	if err := s.tx.PutCarriedOn(s.now); err != nil {
-		return err
+	if !s.restarts { // see markRepeat
+		if err := s.tx.PutCarriedOn(s.now); err != nil {
+			return err
+		}
 	}
 	nodes := slices.Sorted(maps.Keys(s.m.sessions))
 	for _, node := range nodes { // all of them first, so that none gets the attempts of another
@@ -49,7 +51,7 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 	return s.finishLeftWork(ctx)
 }
 
-// recoverRepeatableAttempts recovers the next attempts that nodes have. Those of jobs that run at most once
+// recoverRepeatableAttempts recovers the next attempts that nodes have. Those of jobs that lose their work
 // only lose their node, with ReasonRestore: they have probably succeeded, so their end must not pause the
 // job, or start those that follow its failures.
 func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Result, error) {
@@ -60,7 +62,7 @@ func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Res
 		if err != nil || x == nil {
 			return err
 		}
-		if !runsAtMostOnce(job) {
+		if !s.losesWork(job) {
 			return s.e.recoverAttempt(id, exec, lostTogether)
 		}
 		followers := s.m.followers
@@ -112,13 +114,18 @@ func (s *restorePreparer) carryJob(id string) (carried bool, err error) {
 		return false, nil
 	}
 	job, err := s.e.loadJob(id)
-	if err != nil || runsAtMostOnce(job) {
+	if err != nil || s.losesWork(job) {
 		return false, err
 	}
 	if job.exists() {
 		s.summary.Jobs++
 	}
 	return true, s.completeJob(job)
+}
+
+// losesWork reports whether the unfinished and due work of a job ends, because it may have run since the backup.
+func (s *restorePreparer) losesWork(job *jobState) bool {
+	return !s.carriesOn || (runsAtMostOnce(job) && !s.restarts)
 }
 
 func runsAtMostOnce(job *jobState) bool {
