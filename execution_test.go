@@ -138,6 +138,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutBareKey":    func(tx *store.Tx) error { return tx.PutBareKey(id, &store.BareKey{Hash: store.BareHash("k")}) },
 		"PutPayload":    func(tx *store.Tx) error { return tx.PutPayload(id, exec, nil) },
 		"PutPlaces":     func(tx *store.Tx) error { return tx.PutPlaces(strings.Repeat("k", maxKeyName), &store.Places{}) },
+		"PutRetention":  func(tx *store.Tx) error { return tx.PutRetention(&store.Retention{}) },
 		"PutResults":    func(tx *store.Tx) error { return tx.PutResults(math.MaxUint64, &store.Answers{}) },
 		"PutSchedule":   func(tx *store.Tx) error { return tx.PutSchedule(id, &store.Schedule{}) },
 		"PutSession":    func(tx *store.Tx) error { return tx.PutSession(node, &store.Session{}) },

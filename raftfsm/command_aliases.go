@@ -85,6 +85,8 @@ type (
 	MakeUp = command.MakeUp
 	// DropResults applies retention to the results that a paused follower has kept.
 	DropResults = command.DropResults
+	// NoteRetention stores the limits of history that a program has set.
+	NoteRetention = command.NoteRetention
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
 	// LeftOut says what an edit's new schedule does not run.
@@ -164,6 +166,7 @@ type (
 	Command_Prune          = command.Command_Prune
 	Command_Redrive        = command.Command_Redrive
 	Command_MakeUp         = command.Command_MakeUp
+	Command_NoteRetention  = command.Command_NoteRetention
 	Command_DropResults    = command.Command_DropResults
 	Command_KeepPayload    = command.Command_KeepPayload
 	Command_Barrier        = command.Command_Barrier

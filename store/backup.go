@@ -169,6 +169,8 @@ func newLoadable(key []byte) Message {
 		return &NotableList{}
 	case string(key) == keyPruned:
 		return &Pruned{}
+	case string(key) == keyRetention:
+		return &Retention{}
 	case prefix == prefixLogs && isJobItem:
 		return &Logs{}
 	case prefix == prefixPayloads && isJobItem:
@@ -295,7 +297,7 @@ func (t *Tx) Load(key, payload []byte) error {
 var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
 	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixOwed, prefixBackfills, prefixKinds, prefixErasures,
-	prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads,
+	prefixNotable, prefixNotableLists, prefixPruned, prefixRetention, prefixChangeIndex, prefixChanges, prefixPayloads,
 	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixBareKeys, prefixSchedule, prefixVersions, prefixJobs,
 }
 

@@ -59,6 +59,7 @@ const (
 	prefixNotable         = "actions/"        // notable changes, such as deployments and bulk actions, by kind and time; not the creation of jobs
 	prefixNotableLists    = "actiontotals/"   // counts of the notable changes
 	prefixPruned          = "pruned/"         // up to when retention has removed executions
+	prefixRetention       = "retention/"      // the limits of history that programs have set
 	prefixBackfills       = "backfills/"      // how far backfills have come
 	prefixKinds           = "kinds/"          // kinds of work, and what each has done
 	prefixEvents          = "events/"         // what log entries have changed, by number
