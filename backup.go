@@ -172,7 +172,9 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 	if _, err := s.beginCall(ctx); err != nil {
 		return err
 	}
-	return s.restorer.From(ctx, r, restore.Options(options))
+	err := s.restorer.From(ctx, r, restore.Options(options))
+	s.tryToShareRetention(ctx) // a restore replaces the limits in the state, and an aborted one removes them
+	return err
 }
 
 // Restored describes a scheduler's most recent restore, whether by Backups.Restore or by a call. All nodes report

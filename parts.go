@@ -89,8 +89,8 @@ func (s *Scheduler) plannerConfig() planner.Config {
 			return s.node.Propose(ctx, c)
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
-		Retention:       s.options.Retention.forPlanner(),
-		ChosenRetention: s.chosenRetention.forPlanner(),
+		ReadRetention:   s.readRetention,
+		ChosenRetention: s.options.Retention.forPlanner(),
 		Now:             s.now,
 		Notes:           s.notes,
 		SimulatedClock:  s.options.hooks.Process != nil,

@@ -38,6 +38,8 @@ type Config struct {
 	LookAhead       time.Duration
 	Retention       Retention // of jobs that set none of their own
 	ChosenRetention Retention // the same without the defaults
+	// ReadRetention returns the present value of Retention, which other programs can change. Nil: it never changes.
+	ReadRetention func(*store.Reader) (Retention, error)
 	// Now is the wall clock. Nil: time.Now.
 	Now func() time.Time
 	// SimulatedClock means that nothing but time moves the clock, and that the time-zone data stays the

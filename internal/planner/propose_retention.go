@@ -116,12 +116,27 @@ func (j *janitor) run(ctx context.Context, last lastRun) {
 	}
 	noteLongRun := sync.OnceFunc(func() { j.cfg.Notes().Edit(func(n *duties.Notes) { n.ShortRuns = 0 }) })
 	for sleep.For(ctx, every) == nil {
+		if err := j.updateLimits(); err != nil {
+			report(err)
+			continue
+		}
 		report(j.prune(ctx))
 		report(j.removeOldEvents(ctx))
 		if ctx.Err() == nil {
 			noteLongRun()
 		}
 	}
+}
+
+// updateLimits reads the limits for the next round.
+func (j *janitor) updateLimits() error {
+	if j.cfg.ReadRetention == nil {
+		return nil
+	}
+	return j.cfg.View(func(r *store.Reader) (err error) {
+		j.cfg.Retention, err = j.cfg.ReadRetention(r)
+		return err
+	})
 }
 
 // setRunning notes whether retention runs on this node, and forgets what it has seen so far.

@@ -51,6 +51,9 @@ func (j *janitor) present() time.Time {
 // catchUp is the round of retention that follows a short run. It does not give way to the planner, which may be behind
 // for all of each run.
 func (j *janitor) catchUp(run context.Context, last lastRun) error {
+	if err := j.updateLimits(); err != nil {
+		return err
+	}
 	if !last.reading.IsZero() {
 		j.trustedUntil = last.reading.Add(trustedGap)
 		defer func() { j.trustedUntil = time.Time{} }()

@@ -1,9 +1,9 @@
 // Package duties carries periodic duties from one process to the next, so that they get done even if no process lives
 // until a timer fires. A process may end at any moment, so it notes what it has begun, and never relies on Close.
-// It also notes which jobs it has had.
+// It also notes which jobs it has had, when it has run, and how much history it wants.
 //
 // The notes are hints of one node, and no part of the state. Losing them only delays a duty, or lets a job skip due times
-// with a warning.
+// with a warning. Below feature level 10, it also lets a program with default options apply the default retention.
 package duties
 
 import (
@@ -30,7 +30,11 @@ type Notes struct {
 	Room        Room
 	Duties      [dutyCount]progress
 	Defined     Defined `json:",omitzero"`
+	Retention   Limits  `json:",omitzero"`
 }
+
+// Limits has the limits of history that programs have last set in this directory. 0 means that none has.
+type Limits struct{ Age, Count int64 }
 
 // Room is the room that a disk has had in the long run.
 type Room struct {
