@@ -101,6 +101,10 @@ type Options struct {
 	StuckAfter time.Duration
 	// Retention limits the history of jobs that do not set their own. Default 30 days and 1,000
 	// records for each job, and all versions; negative fields set no limit.
+	//
+	// A zero field keeps more than the default if the last program that has set it in this directory or cluster has asked for
+	// more. So a maintenance command with default options removes nothing that your service keeps. To return to a default,
+	// write its value.
 	Retention Retention
 	// MaxOutput is how many bytes of an attempt's output are kept. Default 64
 	// KiB, at most 256 KiB.
@@ -142,8 +146,6 @@ const (
 	defaultLock          = time.Minute
 	defaultMaxOutput     = 64 << 10
 	maxOutputLimit       = 256 << 10
-	defaultKeepAge       = 30 * 24 * time.Hour
-	defaultKeepCount     = 1_000
 
 	// lookAhead is how long before its due time an execution is committed, so that only a timer
 	// remains between the due time and the handler. It is not a whole second, because most due
@@ -209,8 +211,6 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.LockTimeout = cmp.Or(o.LockTimeout, max(defaultLock, stop))
 	o.MaxOutput = cmp.Or(o.MaxOutput, defaultMaxOutput)
-	o.Retention.Age = cmp.Or(o.Retention.Age, defaultKeepAge)
-	o.Retention.Count = cmp.Or(o.Retention.Count, defaultKeepCount)
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
@@ -274,10 +274,9 @@ func (o Options) withDefaults() (Options, error) {
 type Scheduler struct {
 	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 
-	options         Options
-	leaseIsSet      bool      // Cluster.Lease is the caller's, and not the default
-	chosenRetention Retention // Options.Retention without the defaults
-	log             *slog.Logger
+	options    Options
+	leaseIsSet bool // Cluster.Lease is the caller's, and not the default
+	log        *slog.Logger
 
 	node        *raftfsm.Node
 	clock       raftfsm.Clock
@@ -352,7 +351,6 @@ func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 // open does the work of NewContext.
 func open(ctx context.Context, options Options) (*Scheduler, error) {
 	leaseIsSet := options.Cluster != nil && options.Cluster.Lease != 0
-	retention := options.Retention
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
@@ -361,11 +359,11 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, err
 	}
 	container.LimitHeap(options.Logger)
-	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, chosenRetention: retention, log: options.Logger, hub: newHub(), defined: newDefinitions()}
+	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.rollout = newRollout(s)
 	s.makeParts()
 	cfg := s.nodeConfig()
-	cfg.KeepHistory = retention.Age != 0 || retention.Count != 0
+	cfg.KeepHistory = options.Retention.Age != 0 || options.Retention.Count != 0
 	cfg.OnNoLeader = func(n *raftfsm.Node) {
 		s.node = n
 		s.backups.SaveFailedStart()
@@ -377,6 +375,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, startError(store.ExplainAccess(options.Dir, err))
 	}
 	s.notePreviousLife()
+	s.noteRetention()
 	s.agent.Open(s.node)
 	s.eventLog.Start()
 	if err := errors.Join(s.restorer.RemoveScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
@@ -393,6 +392,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.noteTimeOfBackup()
+	s.shareRetention(ctx) // after a restore, which brings the limits of its backup
 	s.outcomes.start()
 	s.overdueJobs.Start()
 	s.findingsLog.Start()

@@ -338,7 +338,7 @@ type Retry struct {
 	MaxLost int
 }
 
-// Retention limits a job's history. Zero fields take the default, negative ones set no limit.
+// Retention limits a job's history. Zero fields take the default (see Options.Retention), negative ones set no limit.
 // Records are removed in batches, so a job may temporarily have up to a tenth more.
 //
 // Count does not apply to items with a Key, nor to unsuccessful ones with their own payload or a
