@@ -6,12 +6,15 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/sleep"
+	"github.com/chronos-go/chronos/internal/commit/neverran"
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
 // A job of Func or Define is absent while no node has it. That is an outage if the node which brings the job back has
-// had it all along, and otherwise a pause. The state cannot tell these apart, so each node notes its own jobs.
+// had it all along. Otherwise it skips the due times at which a program was running, and the others are an outage. The
+// state cannot tell these apart, so each node notes its own jobs, and when it has run.
 
 // scheduledIDs returns the jobs of some calls whose due times an absence could skip.
 func scheduledIDs(calls []*definedJob) (ids []string) {
@@ -45,11 +48,74 @@ func (r *definingRun) forgetUndefinedJobs(ctx context.Context) {
 	}
 }
 
-// warnOfSkippedAbsence logs the due times that the return of a job has skipped, unless its pause would have skipped them
-// anyway. put is committed, and may be nil.
-func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put) {
+// noteRunning notes until when Run goes on. A process may be killed, so it does that at each full minute, when most jobs are
+// due. After an hour, it spares the disk of an idle service, and goes by full hours.
+func (s *Scheduler) noteRunning(ctx context.Context) {
+	for began := time.Now(); ; {
+		step := time.Minute
+		if time.Since(began) >= time.Hour {
+			step = time.Hour
+		}
+		now := s.now()
+		if sleep.For(ctx, now.Truncate(step).Add(step).Sub(now)) != nil {
+			s.notes().EndRunning(s.now())
+			return
+		}
+		s.notes().NoteRunning(s.now())
+	}
+}
+
+// isAlone reports whether no other node can run a program.
+func (s *Scheduler) isAlone() bool {
+	return s.options.Cluster == nil || len(s.node.HasVoteByMember()) == 1
+}
+
+// downtimes returns the periods in which this node knows that no program was running. A late call may still come
+// within lateGrace, so until then this program does not count as one without its job.
+func (s *Scheduler) downtimes(now time.Time) (periods []store.Period) {
+	for _, d := range s.notes().Downtimes(now, lateGrace, s.isAlone()) {
+		periods = append(periods, store.Period{From: d.From.UnixNano() + 1, To: d.To.UnixNano()})
+	}
+	return periods
+}
+
+// completeReturn runs the late due times of a job that has returned, and warns of the others. put is committed.
+func (s *Scheduler) completeReturn(ctx context.Context, put *raftfsm.Put, late planner.LateRuns) {
+	skipped := put.GetOverdue().GetCount()
+	for _, due := range late.Periods {
+		count, err := s.runLate(ctx, put.Job, late, due)
+		if err != nil {
+			s.log.Warn("chronos: a job has returned to the program; cannot run the due times that an outage has missed", "job", put.Job,
+				"error", err, "advice", "if they must run: chronos redrive "+put.Job+" --all --never-ran")
+			break
+		}
+		if due.From >= put.GetOverdue().GetFrom() {
+			skipped -= min(skipped, uint64(count))
+		}
+	}
+	if skipped > 0 {
+		s.warnOfSkippedAbsence(put, skipped)
+	}
+}
+
+// runLate makes up for the due times in one period of late, and returns how many runs it has begun.
+func (s *Scheduler) runLate(ctx context.Context, job string, late planner.LateRuns, due store.Period) (int, error) {
+	records, err := s.dueTimes.RecordsToRunLate(job, late, due)
+	repair := neverran.Repair{Log: s.commits, Call: s.commits.Call("chronos"), Schedules: &s.schedules, InBulk: true, Due: due}
+	for i := 0; i < len(records) && err == nil; i++ {
+		err = repair.Add(ctx, job, records[i], true)
+	}
+	if err == nil {
+		err = repair.Finish(ctx)
+	}
+	return repair.Count, err
+}
+
+// warnOfSkippedAbsence logs how many due times the return of a job has skipped, unless its pause would have skipped them
+// anyway.
+func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put, count uint64) {
 	skipped := put.GetOverdue()
-	if put.GetReturnsFrom() == 0 || skipped.GetReason() != store.Reason_REASON_PAUSED {
+	if skipped.GetReason() != store.Reason_REASON_PAUSED {
 		return
 	}
 	stored, err := s.readJob(put.Job)
@@ -64,5 +130,5 @@ func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put) {
 		advice = "if they must run: " + command + " --unexpired"
 	}
 	s.log.Warn("chronos: a job has returned to the program; skipped the due times of its absence",
-		"job", put.Job, "count", skipped.Count, "from", from, "to", to, "advice", advice)
+		"job", put.Job, "count", count, "from", from, "to", to, "advice", advice)
 }

@@ -36,7 +36,8 @@ func (s *Scheduler) makeParts() {
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{
 		View: s.view, Schedules: &s.schedules,
-		HadJob: func(job string) bool { return s.notes().HadJob(job) },
+		HadJob:    func(job string) bool { return s.notes().HadJob(job) },
+		Downtimes: s.downtimes,
 	}
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -10,7 +11,8 @@ import (
 )
 
 // AfterReturn is AfterPut for a job of the program's code. If Chronos has retired or removed the job, it returns as the
-// same job. Unless its absence was an outage, it skips the due times of that as after a pause.
+// same job. Unless its absence was an outage, it skips the due times up to the last one at which a program was running.
+// LateAfterReturn finds those among them that still have to run.
 func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	var from uint64
 	if old.Job == nil || store.IsRetired(old.Job.Definition) {
@@ -35,12 +37,16 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 		due.ReturnsFrom = from
 		return due, err
 	}
-	skipped, old, err := d.skipAbsence(job, old, now)
+	through, err := d.lastDueWhileRunning(job, old, now)
+	if err != nil {
+		return DueAfterPut{}, err
+	}
+	skipped, old, err := d.skipAbsence(job, old, through, now)
 	if err != nil {
 		return DueAfterPut{}, err
 	}
 	due, err := d.AfterPut(job, def, old, startOver, now)
-	due.Missed = skipped // the edit itself finds no due time that has passed
+	due.Missed = joinSpans(skipped, due.Missed)
 	due.ReturnsFrom = from
 	return due, err
 }
@@ -51,24 +57,39 @@ func (d *DueTimes) wasOutage(id string, job StoredJob) bool {
 	return d.HadJob(id) && job.State.SelfPausedFrom == 0
 }
 
-// skipAbsence returns the due times that have passed since a job's retirement, and the job once it has skipped them.
-func (d *DueTimes) skipAbsence(id string, job StoredJob, now time.Time) (skipped *raftfsm.Span, _ StoredJob, _ error) {
-	if job.Due() == 0 || job.Due() > now.UnixNano() {
+// joinSpans adds the later due times that an edit has left out to the skipped ones, because a Put has one span. Either may
+// be nil.
+func joinSpans(skipped, later *raftfsm.Span) *raftfsm.Span {
+	if skipped == nil || later == nil {
+		return cmp.Or(skipped, later)
+	}
+	skipped.To = later.To
+	skipped.Count += later.Count
+	skipped.More = skipped.More || later.More
+	return skipped
+}
+
+// skipAbsence returns the due times from a job's retirement through some time, and the job once it has skipped them.
+func (d *DueTimes) skipAbsence(id string, job StoredJob, through int64, now time.Time) (skipped *raftfsm.Span, _ StoredJob, _ error) {
+	if job.Due() == 0 || job.Due() > through {
 		return nil, job, nil
+	}
+	sched, err := d.currentSchedule(id, job, now)
+	if err != nil {
+		return nil, job, err
 	}
 	paused := job
 	paused.State = proto.CloneOf(job.State)
 	paused.State.Paused = true
-	paused.State.PauseUntil = 0
-	resume, err := d.Resume(id, paused, now)
-	if err != nil {
-		return nil, job, err
+	skipped = d.UnrecordedUpTo(id, paused, time.Unix(0, through), store.Reason_REASON_PAUSED)
+	if job.Job.Definition.FixedDelay > 0 { // it counts from the return
+		through = now.UnixNano()
 	}
 	job.State = proto.CloneOf(job.State)
-	job.State.NextDue = resume.NextDue
-	job.State.PausedDue = resume.NextDue
-	job.State.LastDue = max(job.State.LastDue, resume.Paused.GetTo())
-	return resume.Paused, job, nil
+	job.State.NextDue = nextAfter(sched, through)
+	job.State.PausedDue = job.State.NextDue
+	job.State.LastDue = max(job.State.LastDue, skipped.GetTo())
+	return skipped, job, nil
 }
 
 // readAbsent reads a job that is retired or has removed itself. For any other, it returns nil.
@@ -106,6 +127,9 @@ func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, 
 	if v.Definition.Schedule != "" && !delayAwaitsRun && !maxRunsUsedUp(v.Definition, st) {
 		if sched, invalid := d.Schedules.Get(v.Definition.Schedule, id); invalid == nil {
 			st.NextDue = nextAfter(sched, retiredAt)
+			if delay := v.Definition.FixedDelay; delay > 0 && !st.Paused {
+				st.NextDue = nextAfter(sched, delayBegan(rec, st, delay, retiredAt))
+			}
 			st.PausedDue = st.NextDue
 			st.Exhausted = st.NextDue == 0
 		}
@@ -113,8 +137,17 @@ func (d *DueTimes) beforeRetirement(r *store.Reader, id string, rec *store.Job, 
 	return StoredJobOf(r, id, &store.Job{Generation: rec.Generation, Version: n, CreatedAt: rec.CreatedAt, UpdatedAt: v.At, Definition: v.Definition}, st)
 }
 
+// delayBegan returns when the fixed delay began that a retirement has interrupted. If it began anew, each short command
+// would postpone the run. The retirement has cleared its end, so this goes by the last run.
+func delayBegan(rec *store.Job, st *store.Schedule, delay, retiredAt int64) int64 {
+	if began := max(rec.CreatedAt, st.LastDue, st.LastEnd); began <= retiredAt && retiredAt < began+delay {
+		return began
+	}
+	return retiredAt
+}
+
 // afterReturn lets the absence of a job from the program's code count as an outage for the due times that its return has
-// not skipped: those of its groups, and its own if only its node was down.
+// not skipped: those of its groups, and its own at which no program was running.
 func (t present) afterReturn(ofJob *store.Schedule) present {
 	t.outageEnd = max(t.outageEnd, min(ofJob.ReturnedAt, t.now))
 	return t

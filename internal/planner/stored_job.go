@@ -75,8 +75,10 @@ func (stored StoredJob) withScheduleOfMissed(sched *schedule.Schedule) StoredJob
 type DueTimes struct {
 	View      func(func(*store.Reader) error) error
 	Schedules *schedule.Cache
-	// HadJob reports whether this node has had a job in its code all along. Only AfterReturn calls it.
+	// HadJob reports whether this node has had a job in its code all along. Only a job's return calls it.
 	HadJob func(job string) bool
+	// Downtimes returns the periods in which this node knows that no program was running. The same holds for it.
+	Downtimes func(now time.Time) []store.Period
 }
 
 // dueTimesIn returns DueTimes that read the state from r.

@@ -231,7 +231,8 @@ func TestJobReturnsWithAnotherSchedule(t *testing.T) {
 		inProgram(t, chronos.Job{Schedule: hourly, Misfire: chronos.MisfireAll}, rig.Succeed, func(p *program) {
 			p.StopFor(time.Second)
 			p.start(false)
-			p.StopFor(150 * time.Minute)
+			pass(150 * time.Minute)
+			p.StopFor(time.Second)
 			p.job.Schedule = c.edited()
 			p.start(true)
 			p.wantSuccesses(0)

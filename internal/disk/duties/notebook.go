@@ -30,6 +30,7 @@ type Notes struct {
 	Room        Room
 	Duties      [dutyCount]progress
 	Defined     Defined `json:",omitzero"`
+	Runs        Runs    `json:",omitzero"`
 	Retention   Limits  `json:",omitzero"`
 }
 
@@ -54,6 +55,8 @@ type Notebook struct {
 	notes       Notes
 	saved       []byte
 	mayComeLate []jobKey // early jobs of the last life, which this one may yet define
+
+	endedDowntime bool // the present Run has added the last of the downtimes
 }
 
 // The file is overwritten in place, so that a full disk takes it. It has a checksum instead of a sync. It is one block,
