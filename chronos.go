@@ -528,6 +528,8 @@ func (s *Scheduler) runJobs(runCtx context.Context, starts *startRuns, defining 
 	starts.runAll(runCtx)
 	var working sync.WaitGroup
 	defer working.Wait()
+	s.notes().BeginRunning(s.now(), s.isAlone())
+	working.Go(func() { s.noteRunning(runCtx) })
 	working.Go(func() { s.rollout.serve(defining) })
 	working.Go(func() { defining.forgetUndefinedJobs(runCtx) })
 	shortRuns := s.shortRuns()

@@ -459,19 +459,30 @@ func (d *declaration) mayChange(id string, job *store.Job) bool {
 // putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
 // does not stop the others.
 func (d *declaration) putJobs(ctx context.Context) error {
+	late := map[string]planner.LateRuns{} // of the jobs that return
+	var returned []*raftfsm.Put
 	err := d.CommitEach(ctx, commit.Changes{
-		Count:   len(d.jobs),
-		Job:     func(i int) string { return d.jobs[i].ID },
-		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
+		Count: len(d.jobs),
+		Job:   func(i int) string { return d.jobs[i].ID },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+			cmd, err := d.putCommand(ctx, i, old)
+			if put := cmd.GetPut(); err == nil && put.GetReturnsFrom() != 0 {
+				late[put.Job], err = d.s.dueTimes.LateAfterReturn(put.Job, put.Definition, timeFrom(cmd.Now))
+			}
+			return cmd, err
+		},
 		Done: func(i int, o commit.Outcome) error {
 			d.outcomes[i].done = true
 			d.outcomes[i].err = o.Err
-			if o.Res.GetChanged() {
-				d.s.warnOfSkippedAbsence(o.Cmd.GetPut())
+			if put := o.Cmd.GetPut(); o.Res.GetChanged() && put.GetReturnsFrom() != 0 {
+				returned = append(returned, put)
 			}
 			return nil
 		},
 	})
+	for _, put := range returned {
+		d.s.completeReturn(ctx, put, late[put.Job])
+	}
 	if err != nil {
 		return err
 	}

@@ -82,9 +82,9 @@ func Queue[T any](s *Scheduler, id string, fn func(ctx context.Context, payload 
 // payload that one node cannot decode goes to the others, and uses no attempt; it fails if none can.
 //
 // A job that returns to the code, as after a rollback, is the same job, with its keys, requested pauses and history.
-// Job.Schedule continues with its next due time, as after a pause, and the log warns of the skipped ones. But if the job's node
-// was only down, and has kept its directory, Job.Misfire applies. A program without any call of Define, Func or Queue removes no
-// job, so its last one catches up.
+// Job.Schedule skips the due times at which a program without the job was running, and the log warns of them. Job.Misfire
+// applies to the others, and to all if the job's node was only down, and has kept its directory. A program without any call of
+// Define, Func or Queue removes no job, so its last one catches up.
 //
 // A call after Run has begun declares its job at once. A mistake in such a call stops no other job: Chronos logs the
 // mistake, NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and the
