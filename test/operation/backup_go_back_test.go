@@ -16,7 +16,9 @@ func before(t time.Time) func(*chronos.Options) {
 	return func(o *chronos.Options) { o.Backups.RestoreBefore = t }
 }
 
-func keepTwo(o *chronos.Options) { o.Backups.Keep, o.Backups.Interval = 2, time.Minute }
+func keepTwo(o *chronos.Options) {
+	o.Backups.Keep, o.Backups.KeepDays, o.Backups.Interval = 2, -1, time.Minute
+}
 
 // withAMistake leaves a store whose backups have 1, 2 and 3 jobs. It returns the times before the second and the third.
 func (s *site) withAMistake() (second, third time.Time) {
