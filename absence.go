@@ -48,37 +48,6 @@ func (r *definingRun) forgetUndefinedJobs(ctx context.Context) {
 	}
 }
 
-// noteRunning notes until when Run goes on. A process may be killed, so it does that at each full minute, when most jobs are
-// due. After an hour, it spares the disk of an idle service, and goes by full hours.
-func (s *Scheduler) noteRunning(ctx context.Context) {
-	for began := time.Now(); ; {
-		step := time.Minute
-		if time.Since(began) >= time.Hour {
-			step = time.Hour
-		}
-		now := s.now()
-		if sleep.For(ctx, now.Truncate(step).Add(step).Sub(now)) != nil {
-			s.notes().EndRunning(s.now())
-			return
-		}
-		s.notes().NoteRunning(s.now())
-	}
-}
-
-// isAlone reports whether no other node can run a program.
-func (s *Scheduler) isAlone() bool {
-	return s.options.Cluster == nil || len(s.node.HasVoteByMember()) == 1
-}
-
-// downtimes returns the periods in which this node knows that no program was running. A late call may still come
-// within lateGrace, so until then this program does not count as one without its job.
-func (s *Scheduler) downtimes(now time.Time) (periods []store.Period) {
-	for _, d := range s.notes().Downtimes(now, lateGrace, s.isAlone()) {
-		periods = append(periods, store.Period{From: d.From.UnixNano() + 1, To: d.To.UnixNano()})
-	}
-	return periods
-}
-
 // completeReturn runs the late due times of a job that has returned, and warns of the others. put is committed.
 func (s *Scheduler) completeReturn(ctx context.Context, put *raftfsm.Put, late planner.LateRuns) {
 	skipped := put.GetOverdue().GetCount()

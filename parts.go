@@ -203,6 +203,7 @@ func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	if eff.Unlocked || eff.Restored { // a named lock may be free now
 		s.locks.wakeWaiters()
 	}
+	s.downtime.observe(eff, s.options.Node)
 	s.planner.Observe(eff)
 	s.overdueJobs.Observe(eff)
 	s.outcomes.observe(eff)

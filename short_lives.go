@@ -23,14 +23,7 @@ func (s *Scheduler) notePreviousLife() {
 			n.NewReading = time.Unix(0, logTime)
 		}
 	})
-	switch {
-	case previous == nil:
-		s.notes().NotePreviousLife(s.now(), s.now())
-	case previous.Capacity > 0: // it was killed during Run, and may have been idle for long
-		s.notes().NotePreviousLife(time.Unix(0, logTime), s.now())
-	default:
-		s.notes().NotePreviousLife(time.Unix(0, previous.At), time.Unix(0, previous.At))
-	}
+	s.notePreviousRun(previous, logTime)
 	if b := s.options.Backups; previous == nil && b != nil && b.Restore != nil {
 		s.notes().Edit(func(n *duties.Notes) { n.ShortRuns = 1 }) // without a volume, no process can tell the next
 	}

@@ -1,7 +1,10 @@
 package billing
 
 import (
+	"context"
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -126,6 +129,44 @@ func TestCommandKeepsTheScheduleWithoutAVolume(t *testing.T) {
 				p.start(true)
 				p.playCommands(commands, "01:30:00")
 				p.wantDueTimes(ran)
+			})
+		})
+	}
+}
+
+// A release without the job stops at 00:01:50, on all nodes or on one, and the job is due at 00:02.
+func TestOutageOfAClusterWithoutTheJob(t *testing.T) {
+	for stops, want := range map[string]int64{"a b c": 1, "a": 0} {
+		t.Run(stops, func(t *testing.T) {
+			t.Parallel()
+			rig.PassesMinutes(t)
+			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+				var runs atomic.Int64
+				deploy := func(hasJob bool, down time.Duration, nodes ...string) {
+					for _, node := range nodes {
+						c.Close(node)
+					}
+					time.Sleep(down)
+					c.Open(nodes...)
+					for _, node := range nodes {
+						c.Nodes[node].Func("other", chronos.Schedule{}, func(context.Context) error { return nil })
+						if hasJob {
+							c.Nodes[node].Func("job", chronos.Cron("2 0 * * *"), func(context.Context) error { runs.Add(1); return nil })
+						}
+						c.Run(node)
+					}
+					time.Sleep(5 * time.Second)
+				}
+				deploy(true, 0, c.Names...)
+				deploy(false, 0, c.Names...)
+				time.Sleep(time.Until(rig.At("00:01:50")))
+				if _, err := c.Nodes["a"].Get(t.Context(), "job"); !errors.Is(err, chronos.ErrNotFound) {
+					t.Fatalf("the job has not left: %v", err)
+				}
+				deploy(true, 80*time.Second, strings.Fields(stops)...)
+				if got := runs.Load(); got != want {
+					t.Errorf("%d runs, want %d", got, want)
+				}
 			})
 		})
 	}

@@ -24,26 +24,28 @@ const (
 )
 
 // NotePreviousLife ends the Run of the previous process, which the state has seen until last. If the notes know of no Run,
-// they assume one until assumed.
-func (b *Notebook) NotePreviousLife(last, assumed time.Time) {
+// they assume one until assumed. ranUntil is zero unless the previous process has called Run.
+func (b *Notebook) NotePreviousLife(last, assumed time.Time) (ranUntil time.Time) {
 	b.Edit(func(n *Notes) {
 		switch {
 		case n.Runs.Until == 0:
 			n.Runs.Until = assumed.UnixMilli()
 		case n.Runs.GoesOn:
 			n.Runs.Until = max(n.Runs.Until, last.UnixMilli())
+			ranUntil = time.UnixMilli(n.Runs.Until)
 		}
 		n.Runs.GoesOn = false
 	})
+	return ranUntil
 }
 
-// BeginRunning ends a downtime. It counts only if this node is alone, because other nodes may have gone on.
-func (b *Notebook) BeginRunning(now time.Time, isAlone bool) {
+// BeginRunning ends a downtime. It counts only if no other node has run meanwhile.
+func (b *Notebook) BeginRunning(now time.Time, othersWereDown bool) {
 	b.Edit(func(n *Notes) {
 		r := &n.Runs
 		at := now.UnixMilli()
 		r.Downtimes = slices.DeleteFunc(r.Downtimes, func(d [2]int64) bool { return d[1] > at }) // the clock was set back
-		b.endedDowntime = isAlone && r.Until != 0 && r.Until <= at
+		b.endedDowntime = othersWereDown && r.Until != 0 && r.Until <= at
 		if b.endedDowntime {
 			r.Downtimes = append(r.Downtimes, [2]int64{r.Until, at})
 			r.shorten()
@@ -90,7 +92,7 @@ func (b *Notebook) EndRunning(now time.Time) {
 
 // Downtimes returns the known downtimes up to now, oldest first. The last one lasts until now if Run has not begun, or has
 // begun within grace.
-func (b *Notebook) Downtimes(now time.Time, grace time.Duration, isAlone bool) (all []Downtime) {
+func (b *Notebook) Downtimes(now time.Time, grace time.Duration, othersWereDown bool) (all []Downtime) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r := b.notes.Runs
@@ -98,7 +100,7 @@ func (b *Notebook) Downtimes(now time.Time, grace time.Duration, isAlone bool) (
 		all = append(all, Downtime{time.UnixMilli(d[0]), time.UnixMilli(d[1])})
 	}
 	switch last := len(all) - 1; {
-	case !r.GoesOn && isAlone && r.Until != 0:
+	case !r.GoesOn && othersWereDown && r.Until != 0:
 		all = append(all, Downtime{time.UnixMilli(r.Until), now})
 	case r.GoesOn && b.endedDowntime && now.Sub(all[last].To) < grace:
 		all[last].To = now

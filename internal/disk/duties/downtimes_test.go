@@ -25,13 +25,13 @@ func TestDowntimesStayFew(t *testing.T) {
 func TestDowntimesThatDoNotCount(t *testing.T) {
 	stop := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
-		start   time.Time
-		isAlone bool
+		start          time.Time
+		othersWereDown bool
 	}{"other nodes": {stop.Add(time.Hour), false}, "a clock that was set back": {stop.Add(-time.Hour), true}} {
 		var b Notebook
 		b.NotePreviousLife(stop, stop)
-		b.BeginRunning(c.start, c.isAlone)
-		if all := b.Downtimes(c.start, time.Minute, c.isAlone); len(all) > 0 {
+		b.BeginRunning(c.start, c.othersWereDown)
+		if all := b.Downtimes(c.start, time.Minute, c.othersWereDown); len(all) > 0 {
 			t.Errorf("%s: %v", name, all)
 		}
 	}
