@@ -299,6 +299,7 @@ type Scheduler struct {
 	locks      ownLocks
 	rollout    *rollout
 	retiring   retiring
+	downtime   longDowntime
 	unrepaired unrepairedCounts
 	restorer   restore.Restorer
 	background sync.WaitGroup // goroutines that outlive their calls, and end when the node is closed
@@ -528,7 +529,7 @@ func (s *Scheduler) runJobs(runCtx context.Context, starts *startRuns, defining 
 	starts.runAll(runCtx)
 	var working sync.WaitGroup
 	defer working.Wait()
-	s.notes().BeginRunning(s.now(), s.isAlone())
+	s.notes().BeginRunning(s.now(), s.othersWereDown())
 	working.Go(func() { s.noteRunning(runCtx) })
 	working.Go(func() { s.rollout.serve(defining) })
 	working.Go(func() { defining.forgetUndefinedJobs(runCtx) })
