@@ -31,6 +31,7 @@ type model struct {
 	items  []*item              // oldest first
 	nodes  map[string]bool      // that run
 	places int                  // how many have been given out
+	now    time.Time            // up to which pauses have moved the deadlines
 }
 
 type job struct {
@@ -76,28 +77,31 @@ type item struct {
 	status      chronos.Status
 	reason      chronos.Reason
 
-	failures   int  // since its last redrive
-	started    bool // since its last redrive
-	attempted  bool // ever
-	losses     int  // since its last redrive or sleep
-	lostInRow  int
-	suspect    bool
-	runsApart  bool      // it is a suspect that does not give up waiting
-	idleSince  time.Time // from when on it could have run, while it is a suspect
-	deadline   time.Time // for the start of its next attempt
-	began      time.Time // its newest attempt
-	cutShort   bool      // a stop or a crash has ended that
-	steps      []error   // the results of those that it has finished
-	inBacklog  bool      // it is plain, and Parallel applies or has applied to it
-	hadJoined  bool      // when it ended
-	overdue    bool      // it is ready, but joins its lane only when its job's pause or the outage is over
-	checkpoint bool      // of its own
-	sleeps     int       // how many it has begun
-	slept      bool      // its newest attempt has ended in a sleep, and no redrive has followed
-	superseded bool      // a trigger with Replace has followed it
-	mayPass    []string  // the IDs of earlier items whose order with it is left open
-	inTurn     bool      // at the last quiet moment, it waited only for a node or a slot
-	passedBy   []string  // the groups that have started an item since then
+	failures        int  // since its last redrive
+	started         bool // since its last redrive
+	attempted       bool // ever
+	losses          int  // since its last redrive or sleep
+	lostInRow       int
+	suspect         bool
+	runsApart       bool      // it is a suspect that does not give up waiting
+	idleSince       time.Time // from when on it could have run, while it is a suspect
+	deadline        time.Time // for the start of its next attempt
+	began           time.Time // its newest attempt
+	cutShort        bool      // a stop or a crash has ended that
+	steps           []error   // the results of those that it has finished
+	inBacklog       bool      // it is plain, and Parallel applies or has applied to it
+	hadJoined       bool      // when it ended
+	overdue         bool      // it is ready, but joins its lane only when its job's pause or the outage is over
+	checkpoint      bool      // of its own
+	sleeps          int       // how many it has begun
+	slept           bool      // its newest attempt has ended in a sleep, and no redrive has followed
+	outOfTurn       bool      // it has no group, and has given up its turn for a sleep or a pause
+	isByID          bool      // its last redrive has named it
+	pausedInAttempt time.Duration
+	superseded      bool     // a trigger with Replace has followed it
+	mayPass         []string // the IDs of earlier items whose order with it is left open
+	inTurn          bool     // at the last quiet moment, it waited only for a node or a slot
+	passedBy        []string // the groups that have started an item since then
 }
 
 func (x *item) String() string { return fmt.Sprintf("%s(%s/%s)", x.payload, x.job, x.group) }
@@ -194,6 +198,7 @@ func (m *model) timers() []*item {
 
 // advance lets time pass. An item gets its place at its time, even if its job is paused or no node runs then.
 func (m *model) advance(now time.Time) {
+	m.stopDeadlines(now)
 	mayJoin := func(x *item) bool { return len(m.nodes) > 0 && !m.jobs[x.job].paused }
 	for _, x := range m.overdue() {
 		if mayJoin(x) && x.isTooLate(now) { // it never joins, so a redrive has no place to return it to
@@ -215,15 +220,33 @@ func (m *model) advance(now time.Time) {
 			x.overdue, x.inBacklog = false, m.joinsBacklog(x)
 		}
 	}
+	for _, x := range m.items {
+		if x.state == ready && x.started && m.jobs[x.job].paused && x.group == "" && !x.inBacklog {
+			x.outOfTurn = true
+		}
+	}
 	m.expire(now)
 }
 
-// overdueBefore reports whether a new item of a lane waits among overdue ones. A plain item waits for those of its
-// whole job, unless the pause lets it run.
-func (m *model) overdueBefore(l lane) bool {
-	if j := m.jobs[l.job]; l.group == "" && j.paused && !j.holdsAll && j.parallel == 0 {
-		return false
+// stopDeadlines leaves the time up to now out of MaxElapsed for the items that wait in a paused job.
+func (m *model) stopDeadlines(now time.Time) {
+	if !now.After(m.now) {
+		return
 	}
+	passed := now.Sub(m.now)
+	m.now = now
+	for _, x := range m.where(func(x *item) bool { return m.jobs[x.job].paused && x.started && !x.deadline.IsZero() }) {
+		if x.state == running {
+			x.pausedInAttempt += passed
+		} else {
+			x.deadline = x.deadline.Add(passed)
+		}
+	}
+}
+
+// overdueBefore reports whether a new item of a lane waits among overdue ones. A plain item waits for those of its
+// whole job.
+func (m *model) overdueBefore(l lane) bool {
 	return slices.ContainsFunc(m.overdue(), func(x *item) bool { return x.job == l.job && (l.group == "" || x.group == l.group) })
 }
 
@@ -305,6 +328,7 @@ func (m *model) again(x *item, at time.Time) {
 // sleep records an attempt that has ended in a sleep.
 func (m *model) sleep(x *item, until time.Time) {
 	x.sleeps++
+	x.outOfTurn = x.group == "" && !x.inBacklog
 	x.slept, x.failures, x.losses, x.deadline = true, 0, 0, time.Time{}
 	x.clearSuspicion()
 	m.again(x, until)
@@ -367,7 +391,9 @@ func (m *model) setStartDeadline(x *item, now time.Time) {
 
 // expire ends the items whose deadlines have passed. While no node runs, nobody looks.
 func (m *model) expire(now time.Time) {
-	late := m.where(func(x *item) bool { return len(m.nodes) > 0 && x.state == ready && !x.overdue && x.isTooLate(now) })
+	late := m.where(func(x *item) bool {
+		return len(m.nodes) > 0 && x.state == ready && !x.overdue && x.isTooLate(now) && (!x.started || !m.jobs[x.job].paused)
+	})
 	slices.SortStableFunc(late, func(a, b *item) int { return a.deadline.Compare(b.deadline) })
 	for _, x := range late {
 		switch {
@@ -400,7 +426,8 @@ func (m *model) repaired(x *item) {
 	}
 }
 
-func (m *model) redrive(x *item, now time.Time) {
+func (m *model) redrive(x *item, byID bool, now time.Time) {
+	x.isByID, x.outOfTurn = byID, false
 	_, paused := m.pauses[x.lane]
 	if x.group != "" && x.hadJoined && (paused || m.jobs[x.job].pauseOnFailure) {
 		x.state = ready // at its old place
@@ -424,12 +451,16 @@ func (m *model) stop(node string, crash bool, now time.Time) {
 
 // interrupt ends an attempt whose node has stopped or crashed.
 func (m *model) interrupt(x *item, crash bool, now time.Time) {
+	m.stopDeadlines(now)
 	x.cutShort = true
 	if crash {
 		x.losses++
 		x.lostInRow++
 		x.runsApart = x.lostInRow > suspectAfter || x.losses+1 == m.jobs[x.job].maxLost
 		x.suspect = x.runsApart || x.losses >= suspectAfter // any repeated loss delays it
+		if !x.deadline.IsZero() {
+			x.deadline = x.deadline.Add(x.pausedInAttempt)
+		}
 	} else if !x.deadline.IsZero() {
 		x.deadline = x.deadline.Add(now.Sub(x.began))
 	}
@@ -442,7 +473,7 @@ func (m *model) interrupt(x *item, crash bool, now time.Time) {
 
 // backup returns a copy that later changes do not reach.
 func (m *model) backup() *model {
-	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), starts: maps.Clone(m.starts), nodes: maps.Clone(m.nodes), places: m.places}
+	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), starts: maps.Clone(m.starts), nodes: maps.Clone(m.nodes), places: m.places, now: m.now}
 	for _, x := range m.items {
 		y := *x
 		y.inTurn, y.passedBy, y.steps = false, nil, slices.Clone(x.steps)
@@ -454,6 +485,7 @@ func (m *model) backup() *model {
 // restore turns a backup into what a new scheduler has. An item that has not started may be lost or missed:
 // that depends on whether it had joined its lane in the backup.
 func (m *model) restore(o chronos.RestoreOptions, now time.Time, isMissed func(*item) bool) {
+	m.stopDeadlines(now)
 	if !o.CarryOn {
 		clear(m.starts)
 	}
@@ -481,7 +513,8 @@ func (m *model) restore(o chronos.RestoreOptions, now time.Time, isMissed func(*
 func (m *model) held(x *item) bool {
 	j := m.jobs[x.job]
 	_, groupPaused := m.pauses[x.lane]
-	return groupPaused || j.holdsAll || j.paused && x.slept || j.paused && !x.started && (x.group != "" || !x.at.IsZero() || x.inBacklog)
+	passes := x.isByID && !x.started && x.group == "" && x.at.IsZero() && !x.inBacklog
+	return groupPaused || j.holdsAll || j.paused && !passes
 }
 
 // obstacle says why it is not an item's turn in its lane, or "" if it is.
@@ -491,7 +524,7 @@ func (m *model) obstacle(x *item) string {
 		return "it is " + string(x.state)
 	case m.held(x):
 		return "a pause holds it"
-	case x.started && !m.countsOnlyRunning(x.lane):
+	case x.started && !x.outOfTurn && !m.countsOnlyRunning(x.lane):
 		return ""
 	case m.begun(x) >= m.width(x.lane):
 		return "its lane is full"
@@ -510,8 +543,8 @@ func (m *model) obstacle(x *item) string {
 // Parallel does not wait for an item that started before it.
 func (m *model) begun(x *item) int {
 	return m.count(func(y *item) bool {
-		counts := y.state == running || y.started && y.state != ended && !m.countsOnlyRunning(x.lane)
-		return y.lane == x.lane && counts && (y.inBacklog || !x.inBacklog)
+		counts := y.state == running || y.started && !y.outOfTurn && y.state != ended && !m.countsOnlyRunning(x.lane)
+		return y.lane == x.lane && counts && (y.inBacklog == x.inBacklog || y.inBacklog && !x.outOfTurn)
 	})
 }
 
@@ -575,7 +608,7 @@ func (m *model) start(x *item, node string, now time.Time) error {
 		x.deadline = time.Time{}
 	}
 	x.state, x.node, x.started, x.attempted, x.slept = running, node, true, true, false
-	x.began, x.cutShort = now, false
+	x.began, x.cutShort, x.outOfTurn, x.pausedInAttempt = now, false, false, 0
 	m.starts[x.lane] = append(slices.Clip(m.starts[x.lane]), now)
 	return nil
 }
@@ -600,7 +633,7 @@ func (m *model) idle() error {
 	for _, x := range m.items {
 		idleSince := cmp.Or(x.idleSince, time.Now())
 		x.idleSince = time.Time{}
-		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x) && !m.mayAwaitRate(x); {
+		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayAwaitOldTurn(x) && !m.mayAwaitRate(x); {
 		case !x.inTurn:
 			x.passedBy = nil
 		case !m.anyRoom(x.job), m.jobs[x.job].hasKey && slots >= keySlots, x.runsApart && m.triesSuspect(x.node):
@@ -619,9 +652,13 @@ func (m *model) overLimit(x *item) bool {
 	return m.begun(x) > m.width(x.lane)
 }
 
-// mayWaitWithWoken reports whether a pause holds another item of the lane, which has woken up.
-func (m *model) mayWaitWithWoken(x *item) bool {
-	return slices.ContainsFunc(m.items, func(y *item) bool { return y.lane == x.lane && y.state == ready && y.slept && m.held(y) })
+// mayAwaitOldTurn reports whether an item that gave up its turn, and has no share in Parallel, may wait for another such one.
+func (m *model) mayAwaitOldTurn(x *item) bool {
+	hasTurn := func(y *item) bool {
+		return y != x && y.lane == x.lane && y.started && !y.inBacklog && !y.outOfTurn && y.state != ended
+	}
+	isQueued := func(y *item) bool { return y.lane == x.lane && y.state == ready && y.outOfTurn }
+	return slices.ContainsFunc(m.items, isQueued) && slices.ContainsFunc(m.items, hasTurn)
 }
 
 // mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs, and between

@@ -344,7 +344,7 @@ func (w *world) redrive() {
 	}
 	if x := w.some(fits); x != nil {
 		w.note("redrive %v", x)
-		w.m.redrive(x, time.Now())
+		w.m.redrive(x, true, time.Now())
 		_, err := w.node().Redrive(w.Context(), x.id)
 		w.must(err)
 	}
@@ -355,7 +355,7 @@ func (w *world) redriveAll() {
 	q.Stage = chronos.StageFailed
 	w.note("redrive all %s/%s: %v", q.Job, q.Group, all)
 	for _, x := range all {
-		w.m.redrive(x, time.Now())
+		w.m.redrive(x, false, time.Now())
 	}
 	n, err := w.node().RedriveAll(w.Context(), q)
 	w.must(err)

@@ -91,10 +91,11 @@ func (e *entry) interruptionsBeginDeadline() bool {
 
 // discountInterrupted moves the retry deadline by the duration of an attempt that a stop has just interrupted. So a
 // deployment ends no long job, but the wait for the next attempt counts.
-func (e *entry) discountInterrupted(x *store.Execution, started int64) {
+func (e *entry) discountInterrupted(job *jobState, x *store.Execution, started int64) {
 	hasDeadline := x.FirstStart != never || e.interruptionsBeginDeadline()
 	if started != never && hasDeadline && e.follows(retriesHaveDeadline) {
 		x.FirstStart = cmp.Or(x.FirstStart, started) + max(e.now-started, 0)
+		x.PausedBefore = e.timePaused(job) // a pause in that time must not count twice
 	}
 }
 

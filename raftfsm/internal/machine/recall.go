@@ -164,7 +164,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	if c.Started {
-		e.discountInterrupted(x, c.StartedAt)
+		e.discountInterrupted(job, x, c.StartedAt)
 		x.Output = c.Output
 		x.Truncated = c.Truncated
 		if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
