@@ -145,6 +145,8 @@ type (
 	Timing = record.Timing
 	// Holiday has the first and the last moment of a group's pause whose due times are not owed.
 	Holiday = record.Holiday
+	// JobPause is one of several pauses that a job has at once.
+	JobPause = record.JobPause
 	// Trace is the W3C trace context of a trigger's call.
 	Trace = record.Trace
 	// Session is the record nodes/{id}: what a node last reported about itself.

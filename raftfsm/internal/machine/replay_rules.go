@@ -315,6 +315,14 @@ const (
 	expiryInPausePausesNothing
 	// A backfill has no start deadline.
 	backfillsHaveNoDeadline
+	// The owed due times of a job and of its groups wait during the job's pause.
+	pauseKeepsOwed
+	// A paused follower gets its executions, and the pause holds them.
+	pausedFollowerWaits
+	// A job remembers the pause of each actor and that of its failures, and the last end counts.
+	pausesKeepTheirEnds
+	// The followers of failures also run after an item that has expired or missed its deadline.
+	lateItemsAreFollowed
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

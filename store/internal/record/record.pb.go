@@ -1954,7 +1954,11 @@ type Schedule struct {
 	SelfPausedFrom  int64  `protobuf:"varint,280,opt,name=self_paused_from,json=selfPausedFrom,proto3" json:"self_paused_from,omitempty"`    // from this time on, only its failures keep the job paused; 0 = a request does, or may
 	KeptResultBytes uint64 `protobuf:"varint,281,opt,name=kept_result_bytes,json=keptResultBytes,proto3" json:"kept_result_bytes,omitempty"` // of this generation's records in owed/
 	DroppedResults  string `protobuf:"bytes,282,opt,name=dropped_results,json=droppedResults,proto3" json:"dropped_results,omitempty"`       // execution key of the newest record with parents_dropped
-	PausedFor       int64  `protobuf:"varint,310,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`                     // the length of all its pauses that have ended. From feature level 10 on
+	// From feature level 10 on.
+	PausedFor       int64       `protobuf:"varint,310,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`                     // the length of all its pauses that have ended
+	PauseKeepsOwed  bool        `protobuf:"varint,360,opt,name=pause_keeps_owed,json=pauseKeepsOwed,proto3" json:"pause_keeps_owed,omitempty"`    // owed due times wait for the end of the pause; otherwise it skips them
+	OwedKeptThrough int64       `protobuf:"varint,361,opt,name=owed_kept_through,json=owedKeptThrough,proto3" json:"owed_kept_through,omitempty"` // when the newest pause has ended, if that has kept them; otherwise 0
+	Pauses          []*JobPause `protobuf:"bytes,362,rep,name=pauses,proto3" json:"pauses,omitempty"`                                             // oldest first; empty while pause_actor, pause_note and pause_until tell all
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2493,6 +2497,96 @@ func (x *Schedule) GetPausedFor() int64 {
 	return 0
 }
 
+func (x *Schedule) GetPauseKeepsOwed() bool {
+	if x != nil {
+		return x.PauseKeepsOwed
+	}
+	return false
+}
+
+func (x *Schedule) GetOwedKeptThrough() int64 {
+	if x != nil {
+		return x.OwedKeptThrough
+	}
+	return 0
+}
+
+func (x *Schedule) GetPauses() []*JobPause {
+	if x != nil {
+		return x.Pauses
+	}
+	return nil
+}
+
+// JobPause is one of several pauses that a job has at once.
+type JobPause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Actor         string                 `protobuf:"bytes,1,opt,name=actor,proto3" json:"actor,omitempty"`
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`
+	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`                             // 0 = it has no end
+	ByFailures    bool                   `protobuf:"varint,4,opt,name=by_failures,json=byFailures,proto3" json:"by_failures,omitempty"` // the job has paused itself
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobPause) Reset() {
+	*x = JobPause{}
+	mi := &file_store_record_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobPause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobPause) ProtoMessage() {}
+
+func (x *JobPause) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobPause.ProtoReflect.Descriptor instead.
+func (*JobPause) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *JobPause) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *JobPause) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *JobPause) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *JobPause) GetByFailures() bool {
+	if x != nil {
+		return x.ByFailures
+	}
+	return false
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2523,7 +2617,7 @@ type GroupSchedule struct {
 
 func (x *GroupSchedule) Reset() {
 	*x = GroupSchedule{}
-	mi := &file_store_record_proto_msgTypes[9]
+	mi := &file_store_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2629,7 @@ func (x *GroupSchedule) String() string {
 func (*GroupSchedule) ProtoMessage() {}
 
 func (x *GroupSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[9]
+	mi := &file_store_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2642,7 @@ func (x *GroupSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSchedule.ProtoReflect.Descriptor instead.
 func (*GroupSchedule) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{9}
+	return file_store_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GroupSchedule) GetState() *Schedule {
@@ -2690,7 +2784,7 @@ type Lapse struct {
 
 func (x *Lapse) Reset() {
 	*x = Lapse{}
-	mi := &file_store_record_proto_msgTypes[10]
+	mi := &file_store_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2702,7 +2796,7 @@ func (x *Lapse) String() string {
 func (*Lapse) ProtoMessage() {}
 
 func (x *Lapse) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[10]
+	mi := &file_store_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2715,7 +2809,7 @@ func (x *Lapse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lapse.ProtoReflect.Descriptor instead.
 func (*Lapse) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{10}
+	return file_store_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Lapse) GetAfter() int64 {
@@ -2757,7 +2851,7 @@ type Holiday struct {
 
 func (x *Holiday) Reset() {
 	*x = Holiday{}
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2769,7 +2863,7 @@ func (x *Holiday) String() string {
 func (*Holiday) ProtoMessage() {}
 
 func (x *Holiday) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2782,7 +2876,7 @@ func (x *Holiday) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holiday.ProtoReflect.Descriptor instead.
 func (*Holiday) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Holiday) GetFrom() int64 {
@@ -2812,7 +2906,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +2918,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2931,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{12}
+	return file_store_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Timing) GetSchedule() string {
@@ -2890,7 +2984,7 @@ type BackfillCount struct {
 
 func (x *BackfillCount) Reset() {
 	*x = BackfillCount{}
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +2996,7 @@ func (x *BackfillCount) String() string {
 func (*BackfillCount) ProtoMessage() {}
 
 func (x *BackfillCount) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +3009,7 @@ func (x *BackfillCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillCount.ProtoReflect.Descriptor instead.
 func (*BackfillCount) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{13}
+	return file_store_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BackfillCount) GetNumber() uint64 {
@@ -3135,7 +3229,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3241,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3254,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{14}
+	return file_store_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Execution) GetGeneration() uint64 {
@@ -3993,7 +4087,7 @@ type Trace struct {
 
 func (x *Trace) Reset() {
 	*x = Trace{}
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4005,7 +4099,7 @@ func (x *Trace) String() string {
 func (*Trace) ProtoMessage() {}
 
 func (x *Trace) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4018,7 +4112,7 @@ func (x *Trace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trace.ProtoReflect.Descriptor instead.
 func (*Trace) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{15}
+	return file_store_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Trace) GetParent() string {
@@ -4052,7 +4146,7 @@ type GroupPause struct {
 
 func (x *GroupPause) Reset() {
 	*x = GroupPause{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4158,7 @@ func (x *GroupPause) String() string {
 func (*GroupPause) ProtoMessage() {}
 
 func (x *GroupPause) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4171,7 @@ func (x *GroupPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupPause.ProtoReflect.Descriptor instead.
 func (*GroupPause) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GroupPause) GetNumber() uint64 {
@@ -4151,7 +4245,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4257,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4270,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Group) GetActive() uint64 {
@@ -4280,7 +4374,7 @@ type GroupSweep struct {
 
 func (x *GroupSweep) Reset() {
 	*x = GroupSweep{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4292,7 +4386,7 @@ func (x *GroupSweep) String() string {
 func (*GroupSweep) ProtoMessage() {}
 
 func (x *GroupSweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4305,7 +4399,7 @@ func (x *GroupSweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
 func (*GroupSweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GroupSweep) GetBelow() uint64 {
@@ -4381,7 +4475,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4487,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4500,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -4525,7 +4619,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4537,7 +4631,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4550,7 +4644,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Payload) GetData() []byte {
@@ -4572,7 +4666,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4584,7 +4678,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4597,7 +4691,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -4631,7 +4725,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4643,7 +4737,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4656,7 +4750,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -4681,7 +4775,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4693,7 +4787,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4706,7 +4800,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -4763,7 +4857,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +4869,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +4882,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -4867,7 +4961,7 @@ type Steps struct {
 
 func (x *Steps) Reset() {
 	*x = Steps{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4879,7 +4973,7 @@ func (x *Steps) String() string {
 func (*Steps) ProtoMessage() {}
 
 func (x *Steps) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4892,7 +4986,7 @@ func (x *Steps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steps.ProtoReflect.Descriptor instead.
 func (*Steps) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Steps) GetList() []*Step {
@@ -4934,7 +5028,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4946,7 +5040,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4959,7 +5053,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StepChange) GetStep() *Step {
@@ -4991,7 +5085,7 @@ type OwnFailure struct {
 
 func (x *OwnFailure) Reset() {
 	*x = OwnFailure{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5097,7 @@ func (x *OwnFailure) String() string {
 func (*OwnFailure) ProtoMessage() {}
 
 func (x *OwnFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5110,7 @@ func (x *OwnFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
 func (*OwnFailure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *OwnFailure) GetAttempt() int32 {
@@ -5076,7 +5170,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5088,7 +5182,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5101,7 +5195,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Step) GetName() string {
@@ -5161,7 +5255,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5173,7 +5267,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5186,7 +5280,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StepError) GetText() string {
@@ -5244,7 +5338,7 @@ type ErrorValue struct {
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5256,7 +5350,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5269,7 +5363,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -5311,7 +5405,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5323,7 +5417,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5336,7 +5430,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -5357,7 +5451,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5369,7 +5463,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5382,7 +5476,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -5413,7 +5507,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5425,7 +5519,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5438,7 +5532,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -5490,7 +5584,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5502,7 +5596,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5515,7 +5609,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -5558,7 +5652,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5664,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5677,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -5626,7 +5720,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5732,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5745,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -5778,7 +5872,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5790,7 +5884,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5803,7 +5897,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -5843,7 +5937,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5855,7 +5949,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5868,7 +5962,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -5925,7 +6019,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5937,7 +6031,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5950,7 +6044,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -5985,7 +6079,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5997,7 +6091,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6010,7 +6104,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -6041,7 +6135,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6053,7 +6147,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6066,7 +6160,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -6107,7 +6201,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6119,7 +6213,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6132,7 +6226,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -6198,7 +6292,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6210,7 +6304,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6223,7 +6317,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -6273,7 +6367,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6285,7 +6379,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6298,7 +6392,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Kind) GetName() string {
@@ -6332,7 +6426,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6344,7 +6438,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6357,7 +6451,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -6385,7 +6479,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6397,7 +6491,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6410,7 +6504,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -6489,7 +6583,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6501,7 +6595,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6514,7 +6608,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -6556,7 +6650,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6662,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6675,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -6614,7 +6708,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6626,7 +6720,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6639,7 +6733,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -6689,7 +6783,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6701,7 +6795,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6714,7 +6808,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -6749,7 +6843,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6761,7 +6855,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6774,7 +6868,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Started) GetLast() int64 {
@@ -6805,7 +6899,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6817,7 +6911,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6830,7 +6924,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -6867,7 +6961,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +6973,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +6986,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -6931,13 +7025,14 @@ type Parent struct {
 	Reason        Reason                 `protobuf:"varint,10,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
 	MayRepeat     bool                   `protobuf:"varint,135,opt,name=may_repeat,json=mayRepeat,proto3" json:"may_repeat,omitempty"` // it may have ended before, in the history that a restore has lost. From feature level 5 on
 	Group         string                 `protobuf:"bytes,150,opt,name=group,proto3" json:"group,omitempty"`                           // lets an erasure find the copied output and error; "" if there are none. From feature level 6 on
+	LateItem      bool                   `protobuf:"varint,360,opt,name=late_item,json=lateItem,proto3" json:"late_item,omitempty"`    // it is an item that has expired or missed its deadline. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6949,7 +7044,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6962,7 +7057,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Parent) GetJob() string {
@@ -7049,6 +7144,13 @@ func (x *Parent) GetGroup() string {
 	return ""
 }
 
+func (x *Parent) GetLateItem() bool {
+	if x != nil {
+		return x.LateItem
+	}
+	return false
+}
+
 // Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node.
 // It exists while an attempt of an exclusive job runs, unless the attempt has a lock_mode.
 type Lock struct {
@@ -7063,7 +7165,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7075,7 +7177,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7088,7 +7190,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Lock) GetExecution() string {
@@ -7134,7 +7236,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7146,7 +7248,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7159,7 +7261,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Held) GetNode() string {
@@ -7210,7 +7312,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7222,7 +7324,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7235,7 +7337,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -7271,7 +7373,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7283,7 +7385,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7296,7 +7398,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -7340,7 +7442,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7352,7 +7454,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7365,7 +7467,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Active) GetNode() string {
@@ -7454,7 +7556,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7466,7 +7568,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7479,7 +7581,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -7597,7 +7699,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7609,7 +7711,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7622,7 +7724,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -7692,7 +7794,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7704,7 +7806,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7717,7 +7819,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -7746,7 +7848,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7758,7 +7860,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7771,7 +7873,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Failing) GetHandler() string {
@@ -7815,7 +7917,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7827,7 +7929,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7840,7 +7942,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -7924,7 +8026,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7936,7 +8038,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7949,7 +8051,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -7977,7 +8079,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7989,7 +8091,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8002,7 +8104,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -8023,7 +8125,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8035,7 +8137,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8048,7 +8150,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -8076,7 +8178,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8088,7 +8190,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8101,7 +8203,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Reference) GetExecution() string {
@@ -8135,7 +8237,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8147,7 +8249,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8160,7 +8262,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Backup) GetLogId() string {
@@ -8231,7 +8333,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8243,7 +8345,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8256,7 +8358,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -8287,7 +8389,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8299,7 +8401,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8312,7 +8414,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -8355,7 +8457,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8367,7 +8469,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8380,7 +8482,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{72}
+	return file_store_record_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -8417,7 +8519,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8429,7 +8531,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8442,7 +8544,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{73}
+	return file_store_record_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -8534,7 +8636,7 @@ type Retention struct {
 
 func (x *Retention) Reset() {
 	*x = Retention{}
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8546,7 +8648,7 @@ func (x *Retention) String() string {
 func (*Retention) ProtoMessage() {}
 
 func (x *Retention) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8559,7 +8661,7 @@ func (x *Retention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retention.ProtoReflect.Descriptor instead.
 func (*Retention) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{74}
+	return file_store_record_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Retention) GetAge() int64 {
@@ -8585,7 +8687,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8597,7 +8699,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8610,7 +8712,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{75}
+	return file_store_record_proto_rawDescGZIP(), []int{76}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -8632,7 +8734,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8644,7 +8746,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8657,7 +8759,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{76}
+	return file_store_record_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8738,7 +8840,7 @@ type BareKey struct {
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8750,7 +8852,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8763,7 +8865,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{77}
+	return file_store_record_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -8938,7 +9040,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xe7\x14\n" +
+	"definition\"\xf4\x15\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9028,7 +9130,16 @@ const file_store_record_proto_rawDesc = "" +
 	"\x11kept_result_bytes\x18\x99\x02 \x01(\x04R\x0fkeptResultBytes\x12(\n" +
 	"\x0fdropped_results\x18\x9a\x02 \x01(\tR\x0edroppedResults\x12\x1e\n" +
 	"\n" +
-	"paused_for\x18\xb6\x02 \x01(\x03R\tpausedForJ\x04\bF\x10G\"\xe5\x05\n" +
+	"paused_for\x18\xb6\x02 \x01(\x03R\tpausedFor\x12)\n" +
+	"\x10pause_keeps_owed\x18\xe8\x02 \x01(\bR\x0epauseKeepsOwed\x12+\n" +
+	"\x11owed_kept_through\x18\xe9\x02 \x01(\x03R\x0fowedKeptThrough\x123\n" +
+	"\x06pauses\x18\xea\x02 \x03(\v2\x1a.chronos.store.v1.JobPauseR\x06pausesJ\x04\bF\x10G\"k\n" +
+	"\bJobPause\x12\x14\n" +
+	"\x05actor\x18\x01 \x01(\tR\x05actor\x12\x12\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\x12\x1f\n" +
+	"\vby_failures\x18\x04 \x01(\bR\n" +
+	"byFailures\"\xe5\x05\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -9477,7 +9588,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\fFollowNotice\x120\n" +
 	"\x06parent\x18\x01 \x01(\v2\x18.chronos.store.v1.ParentR\x06parent\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12#\n" +
-	"\rlast_notified\x18\x03 \x01(\tR\flastNotified\"\xec\x02\n" +
+	"\rlast_notified\x18\x03 \x01(\tR\flastNotified\"\x8a\x03\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x120\n" +
@@ -9492,7 +9603,8 @@ const file_store_record_proto_rawDesc = "" +
 	" \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\x12\x1e\n" +
 	"\n" +
 	"may_repeat\x18\x87\x01 \x01(\bR\tmayRepeat\x12\x15\n" +
-	"\x05group\x18\x96\x01 \x01(\tR\x05group\"p\n" +
+	"\x05group\x18\x96\x01 \x01(\tR\x05group\x12\x1c\n" +
+	"\tlate_item\x18\xe8\x02 \x01(\bR\blateItem\"p\n" +
 	"\x04Lock\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
@@ -9775,7 +9887,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -9799,75 +9911,76 @@ var file_store_record_proto_goTypes = []any{
 	(*Job)(nil),           // 19: chronos.store.v1.Job
 	(*Version)(nil),       // 20: chronos.store.v1.Version
 	(*Schedule)(nil),      // 21: chronos.store.v1.Schedule
-	(*GroupSchedule)(nil), // 22: chronos.store.v1.GroupSchedule
-	(*Lapse)(nil),         // 23: chronos.store.v1.Lapse
-	(*Holiday)(nil),       // 24: chronos.store.v1.Holiday
-	(*Timing)(nil),        // 25: chronos.store.v1.Timing
-	(*BackfillCount)(nil), // 26: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 27: chronos.store.v1.Execution
-	(*Trace)(nil),         // 28: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 29: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 30: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 31: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 32: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 33: chronos.store.v1.Payload
-	(*Progress)(nil),      // 34: chronos.store.v1.Progress
-	(*Logs)(nil),          // 35: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 36: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 37: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 38: chronos.store.v1.Steps
-	(*StepChange)(nil),    // 39: chronos.store.v1.StepChange
-	(*OwnFailure)(nil),    // 40: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 41: chronos.store.v1.Step
-	(*StepError)(nil),     // 42: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 43: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 44: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 45: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 46: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 47: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 48: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 49: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 50: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 51: chronos.store.v1.Pruned
-	(*Events)(nil),        // 52: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 53: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 54: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 55: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 56: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 57: chronos.store.v1.Kind
-	(*Counts)(nil),        // 58: chronos.store.v1.Counts
-	(*Activity)(nil),      // 59: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 60: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 61: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 62: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 63: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 64: chronos.store.v1.Started
-	(*Follower)(nil),      // 65: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 66: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 67: chronos.store.v1.Parent
-	(*Lock)(nil),          // 68: chronos.store.v1.Lock
-	(*Held)(nil),          // 69: chronos.store.v1.Held
-	(*Sweep)(nil),         // 70: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 71: chronos.store.v1.Replacement
-	(*Active)(nil),        // 72: chronos.store.v1.Active
-	(*Session)(nil),       // 73: chronos.store.v1.Session
-	(*Trial)(nil),         // 74: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 75: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 76: chronos.store.v1.Failing
-	(*Applied)(nil),       // 77: chronos.store.v1.Applied
-	(*Format)(nil),        // 78: chronos.store.v1.Format
-	(*Answers)(nil),       // 79: chronos.store.v1.Answers
-	(*Answer)(nil),        // 80: chronos.store.v1.Answer
-	(*Reference)(nil),     // 81: chronos.store.v1.Reference
-	(*Backup)(nil),        // 82: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 83: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 84: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 85: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 86: chronos.store.v1.Restored
-	(*Retention)(nil),     // 87: chronos.store.v1.Retention
-	(*Opaque)(nil),        // 88: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 89: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 90: chronos.store.v1.BareKey
+	(*JobPause)(nil),      // 22: chronos.store.v1.JobPause
+	(*GroupSchedule)(nil), // 23: chronos.store.v1.GroupSchedule
+	(*Lapse)(nil),         // 24: chronos.store.v1.Lapse
+	(*Holiday)(nil),       // 25: chronos.store.v1.Holiday
+	(*Timing)(nil),        // 26: chronos.store.v1.Timing
+	(*BackfillCount)(nil), // 27: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 28: chronos.store.v1.Execution
+	(*Trace)(nil),         // 29: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 30: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 31: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 32: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 33: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 34: chronos.store.v1.Payload
+	(*Progress)(nil),      // 35: chronos.store.v1.Progress
+	(*Logs)(nil),          // 36: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 37: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 38: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 39: chronos.store.v1.Steps
+	(*StepChange)(nil),    // 40: chronos.store.v1.StepChange
+	(*OwnFailure)(nil),    // 41: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 42: chronos.store.v1.Step
+	(*StepError)(nil),     // 43: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 44: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 45: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 46: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 47: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 48: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 49: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 50: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 51: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 52: chronos.store.v1.Pruned
+	(*Events)(nil),        // 53: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 54: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 55: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 56: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 57: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 58: chronos.store.v1.Kind
+	(*Counts)(nil),        // 59: chronos.store.v1.Counts
+	(*Activity)(nil),      // 60: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 61: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 62: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 63: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 64: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 65: chronos.store.v1.Started
+	(*Follower)(nil),      // 66: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 67: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 68: chronos.store.v1.Parent
+	(*Lock)(nil),          // 69: chronos.store.v1.Lock
+	(*Held)(nil),          // 70: chronos.store.v1.Held
+	(*Sweep)(nil),         // 71: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 72: chronos.store.v1.Replacement
+	(*Active)(nil),        // 73: chronos.store.v1.Active
+	(*Session)(nil),       // 74: chronos.store.v1.Session
+	(*Trial)(nil),         // 75: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 76: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 77: chronos.store.v1.Failing
+	(*Applied)(nil),       // 78: chronos.store.v1.Applied
+	(*Format)(nil),        // 79: chronos.store.v1.Format
+	(*Answers)(nil),       // 80: chronos.store.v1.Answers
+	(*Answer)(nil),        // 81: chronos.store.v1.Answer
+	(*Reference)(nil),     // 82: chronos.store.v1.Reference
+	(*Backup)(nil),        // 83: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 84: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 85: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 86: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 87: chronos.store.v1.Restored
+	(*Retention)(nil),     // 88: chronos.store.v1.Retention
+	(*Opaque)(nil),        // 89: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 90: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 91: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	16, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -9886,63 +9999,64 @@ var file_store_record_proto_depIdxs = []int32{
 	13, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
 	13, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	51, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
-	21, // 17: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	25, // 18: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	25, // 19: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
-	24, // 20: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
-	23, // 21: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
-	6,  // 22: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
-	4,  // 23: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
-	5,  // 24: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
-	7,  // 25: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	32, // 26: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
-	1,  // 27: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	34, // 28: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	28, // 29: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	12, // 30: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	9,  // 31: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
-	25, // 32: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
-	8,  // 33: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
-	4,  // 34: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 35: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	36, // 36: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	41, // 37: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	41, // 38: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	40, // 39: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	39, // 40: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
-	41, // 41: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
-	42, // 42: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	43, // 43: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	45, // 44: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	11, // 45: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	10, // 46: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	57, // 47: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	60, // 48: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	60, // 49: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	63, // 50: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	64, // 51: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	14, // 52: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	67, // 53: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	15, // 54: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 55: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 56: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	71, // 57: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 58: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	12, // 59: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	15, // 60: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	76, // 61: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	75, // 62: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	74, // 63: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	80, // 64: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	83, // 65: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	86, // 66: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	83, // 67: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	52, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	22, // 17: chronos.store.v1.Schedule.pauses:type_name -> chronos.store.v1.JobPause
+	21, // 18: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
+	26, // 19: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	26, // 20: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	25, // 21: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
+	24, // 22: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
+	6,  // 23: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
+	4,  // 24: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
+	5,  // 25: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
+	7,  // 26: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
+	33, // 27: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	1,  // 28: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
+	35, // 29: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	29, // 30: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	12, // 31: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	9,  // 32: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	26, // 33: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	8,  // 34: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
+	4,  // 35: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 36: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	37, // 37: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	42, // 38: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	42, // 39: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	41, // 40: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	40, // 41: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
+	42, // 42: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
+	43, // 43: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	44, // 44: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	46, // 45: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	11, // 46: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	10, // 47: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	58, // 48: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	61, // 49: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	61, // 50: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	64, // 51: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	65, // 52: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	14, // 53: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	68, // 54: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	15, // 55: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 56: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 57: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	72, // 58: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 59: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	12, // 60: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	15, // 61: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	77, // 62: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	76, // 63: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	75, // 64: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	81, // 65: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	84, // 66: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	87, // 67: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	84, // 68: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -9956,7 +10070,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   78,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
