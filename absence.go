@@ -88,7 +88,7 @@ func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put, count uint64) {
 		return
 	}
 	stored, err := s.readJob(put.Job)
-	if st := stored.State; err == nil && st.Paused && (st.PauseUntil == 0 || st.PauseUntil > skipped.To) {
+	if st := stored.State; err == nil && st.Paused && !store.PauseKeepsOwn(st, put.Definition) && (st.PauseUntil == 0 || st.PauseUntil > skipped.To) {
 		return
 	}
 	from := timeFrom(skipped.From).Format(time.RFC3339Nano)

@@ -294,7 +294,7 @@ func (e *erasure) pauseGroup(ctx context.Context, group string, jobs []string) e
 // executions, and the calls of AfterFailure for them. No index leads to the copies, so it reads all parents.
 func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent) bool) error {
 	hasResult := func(p *store.Parent) bool {
-		return (len(p.Output) > 0 || p.Error != "" || p.Status == store.Status_STATUS_LOST) && isErased(p)
+		return (len(p.Output) > 0 || p.Error != "" || p.Status == store.Status_STATUS_LOST || p.LateItem) && isErased(p)
 	}
 	if err := e.awaitFollowers(ctx, hasResult); err != nil {
 		return err

@@ -49,12 +49,12 @@ func (d *DueTimes) readOutages(now time.Time) (o outages, err error) {
 	return o, err
 }
 
-// lastDueWhileRunning returns the last due time of an absent job that no outage has missed, 0 if there is none. If failures
-// have paused the job, all due times count, because the return can end that pause.
+// lastDueWhileRunning returns the last due time of an absent job that no outage has missed, 0 if there is none. If a pause
+// after failures skips them, all due times count, because the return can end that pause.
 func (d *DueTimes) lastDueWhileRunning(id string, job StoredJob, now time.Time) (int64, error) {
 	first := job.Due()
 	until := now.UnixNano()
-	if first == 0 || first > until || job.State.SelfPausedFrom != 0 {
+	if first == 0 || first > until || job.skipsAfterFailures() {
 		return until, nil
 	}
 	o, err := d.readOutages(now)

@@ -52,9 +52,14 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 }
 
 // wasOutage reports whether a job is absent only because this node was down, so that its misfire policy applies. The return
-// can end a pause that failures have caused, and the due times of a pause never run late.
+// can end a pause that failures have caused, and the due times that a pause skips never run late.
 func (d *DueTimes) wasOutage(id string, job StoredJob) bool {
-	return d.HadJob(id) && job.State.SelfPausedFrom == 0
+	return d.HadJob(id) && !job.skipsAfterFailures()
+}
+
+// skipsAfterFailures reports whether failures have paused a job, and that pause skips its due times.
+func (stored StoredJob) skipsAfterFailures() bool {
+	return stored.State.SelfPausedFrom != 0 && !store.PauseKeepsOwn(stored.State, stored.Job.GetDefinition())
 }
 
 // joinSpans adds the later due times that an edit has left out to the skipped ones, because a Put has one span. Either may

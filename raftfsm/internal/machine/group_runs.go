@@ -15,10 +15,10 @@ func (e *entry) isStopped(s series) (bool, error) {
 	return paused || s.reachedMaxRuns(), err
 }
 
-// isPaused reports whether the group of a series, or its job, is paused.
+// isPaused reports whether a pause of the group, or of its job, skips the due times of a series.
 func (e *entry) isPaused(s series) (bool, error) {
 	pause, err := e.groupPause(s.job, s.group)
-	return pause != nil || s.job.state.Paused, err
+	return pause != nil || (s.job.state.Paused && !s.isKeptByPause()), err
 }
 
 // noteFirstSkipped remembers where a pause has stopped a group's series, because a move to another zone continues there.
@@ -41,7 +41,8 @@ func (e *entry) noteIfReturned(job *jobState, old *store.Definition) {
 	}
 }
 
-// noteJobResumed has the schedules of a job's groups skip the due times of its pause that are still to be planned.
+// noteJobResumed has the schedules of a job's groups skip the due times of its pause that are still to be planned, unless
+// the pause has kept them (store.UpdatePauseEnd).
 func (e *entry) noteJobResumed(job *jobState) {
 	if job.state.GroupSchedules == 0 {
 		return

@@ -63,7 +63,7 @@ func (e *entry) endSelfPause(job *jobState) error {
 	case st.SelfPausedFrom == never || holdsWork:
 		return nil
 	case st.SelfPausedFrom > e.now:
-		return e.setPauseEnd(job, st.SelfPausedFrom)
+		return e.leaveRequestedPauses(job)
 	}
 	if err := e.clearPause(job); err != nil {
 		return err

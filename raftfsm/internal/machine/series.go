@@ -124,6 +124,14 @@ func (s series) owes(schedule string, fixedDelay int64) bool {
 	return store.Owes(s.job.definitionOrNil(), schedule, fixedDelay)
 }
 
+// isKeptByPause reports whether the job is paused, and the due times of the series wait for the end of that pause.
+func (s series) isKeptByPause() bool {
+	if !s.isOfGroup() {
+		return store.PauseKeepsOwn(s.job.state, s.job.definitionOrNil())
+	}
+	return store.PauseKeeps(s.job.state, s.job.definitionOrNil(), s.record.Timing.GetSchedule(), s.record.Timing.GetFixedDelay())
+}
+
 // obligationOfRun returns the obligation with which a run of the series begins.
 func (e *entry) obligationOfRun(s series) store.Obligation {
 	schedule := s.job.definition().Schedule
