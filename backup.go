@@ -158,8 +158,8 @@ type RestoreOptions struct {
 	// job that was paused in the backup keeps its note, which also gives the former end of the pause. Edits and
 	// restarts do not end the pause. A job that the backup does not have is not paused when your program creates it.
 	//
-	// As in any pause, items wait, and due times are skipped. With CarryOn, that includes the due times
-	// since the backup. RedriveAll with Query.NeverRan runs them.
+	// Items wait. Unlike other pauses, this one skips all due times, also those of MisfireAll and of At. With CarryOn,
+	// that includes the due times since the backup. RedriveAll with Query.NeverRan runs them.
 	Hold bool
 }
 

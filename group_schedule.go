@@ -44,8 +44,8 @@ type GroupSchedule[T any] struct {
 // Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
 // gets the newest payload. Once the execution has stored a step or a checkpoint, only a retry or a redrive does.
 // Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the rules of [Scheduler.Put], and a
-// schedule that Until has ended is accepted. While the group or the job is paused, due times are skipped. Resuming the job
-// does not end the pause of a group.
+// schedule that Until has ended is accepted. While the group is paused, due times are skipped. A pause of the job treats
+// them like the job's own; see [Scheduler.Pause]. Resuming the job does not end the pause of a group.
 //
 // The group's scheduled executions and its items share one queue. A new item waits for a scheduled execution that is
 // due, and ends the jitter of that execution. TriggerRequest.Unique ends the jitter too, and returns the execution.

@@ -364,15 +364,11 @@ type Retention struct {
 // Follow makes a job run after other jobs: when their executions succeed, fail or end. Set
 // either Job or Labels. The job may have a Schedule, too.
 //
-// Only executions that ran count. Each of them counts once, and once more each time that it is
-// run again (Redrive). If the job is still busy, or waits for capacity, it runs once for all
-// executions that end meanwhile. Parents lists them. With OverlapAllowAll, it waits for nothing
-// but capacity.
+// Only executions that ran count, and items that have expired or missed their StartDeadline. Each of them counts once,
+// and once more each time that it is run again (Redrive).
 //
-// While the job is paused it does not run for them: records with ReasonPaused keep the results until they are redriven
-// or dismissed. A Retention that you have set applies to these records, each of which has up to 250 results. Beyond that,
-// or beyond 8 MiB, Chronos only counts the results, and a finding says how many. A negative Job.Retention.Count lifts
-// the limit of 8 MiB.
+// If the job is still busy, is paused, or waits for capacity, it runs once for all executions that end meanwhile.
+// Parents lists them. With OverlapAllowAll, it does not wait for its other executions.
 //
 // In a chain of more than 16 jobs, the next one is skipped with ReasonDepth, so jobs that follow each other in a
 // circle stop.
@@ -396,7 +392,7 @@ type Ending string
 // The endings.
 const (
 	FollowSuccess Ending = "success" // it succeeded (default)
-	FollowFailure Ending = "failure" // it failed after all retries, timed out or was lost
+	FollowFailure Ending = "failure" // it failed after all retries, timed out or was lost, or is an item that expired or missed its deadline
 	FollowAny     Ending = "any"     // in any way, also canceled
 )
 
