@@ -13,12 +13,16 @@ import (
 // AfterFailure calls fn for each execution of the job that has failed for good, timed out or been lost. x is that
 // execution, with its Error and Attempts. Call AfterFailure once at every start, after [Define]; Run reports a mistake.
 //
+// It also calls fn for each item that expires (Job.Expires) or misses its Job.StartDeadline, begun or not. x.Status may
+// then be StatusMissed or StatusCanceled, and x.Attempts empty.
+//
 // The calls are the executions of a second job, such as "mail/AfterFailure" for "mail". So they survive a crash, and one
 // can be repeated. They run side by side, within Options.PayloadMemory, and without a timeout. If fn fails, it gets 20
 // attempts in about four hours, and then a finding asks for a redrive. The second job has the Placement.Labels and
 // Retention.Age of the first.
 //
-// fn is not called for work that was canceled or never ran, that a restore has ended, or that is redriven before the call.
+// fn is not called for due times that never ran, for work that was skipped or that somebody has canceled, that a restore
+// has ended, or that is redriven before the call.
 // [Scheduler.Erase] ends and removes the calls for its group.
 func (j *TypedJob[T]) AfterFailure(fn func(ctx context.Context, x Execution, payload T) error) {
 	followed := &j.defined.job
@@ -50,6 +54,12 @@ func isAfterFailure(job string, def *store.Definition) bool {
 	return job == afterFailureID(def.Follow.GetJob())
 }
 
+// lateItemErrors has the texts for items that have ended without an error of their own.
+var lateItemErrors = map[Reason]string{
+	ReasonExpired:  "Job.Expires has passed",
+	ReasonDeadline: "Job.StartDeadline has passed",
+}
+
 // afterFailure returns the handler that passes a failed execution of a job on to h.
 func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 	return func(ctx context.Context, own Execution) error {
@@ -76,6 +86,9 @@ func (s *Scheduler) afterFailure(job string, h Handler) Handler {
 		x.Payload = failure.Payload
 		x.Labels = labelsFrom(failed.GetDefinition().GetLabels())
 		x.Error = errorTextOf(x)
+		if store.IsLateItem(failure.Record) {
+			x.Error = lateItemErrors[x.Reason]
+		}
 		call := s.callingHandler(ctx)
 		call.actsOn = &x
 		call.countSaved(0)

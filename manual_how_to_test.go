@@ -307,12 +307,11 @@ func TestHowToWaitOutA429(t *testing.T) {
 		p.want(5*time.Minute, times(150, "call")...)
 		p.wantCount(chronos.Query{Job: "mail", Stage: chronos.StageSucceeded}, 150)
 	})
-	try(t, "a pause skips due times, and ends that of an operator", func(p *trial) {
+	try(t, "a pause skips ordinary due times", func(p *trial) {
 		p.start(func(s *chronos.Scheduler) { p.worker(s, chronos.Job{ID: "mail"}, 0) })
 		s := p.Scheduler()
 		due, err := s.Schedule(p.ctx, "mail", "customer/1", chronos.Cron("5 0 * * *"), nil)
 		p.must(err)
-		p.must(s.Pause(chronos.WithActor(p.ctx, "operator"), "mail", ""))
 		p.must(s.PauseWith(p.ctx, "mail", chronos.PauseOptions{Until: time.Now().Add(10 * time.Minute)}))
 		p.want(time.Hour)
 		p.AssertStatus("mail", due, chronos.StatusSkipped, chronos.ReasonPaused)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/findings/logging"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -21,7 +20,10 @@ import (
 // follow another job, or are items of a job with Parallel. It also holds executions that wake from a [Sleep]. Other
 // executions continue, and other items still run. To hold everything, call [Scheduler.PauseWith] with HoldAll.
 //
-// Pausing a paused job changes nothing, with two exceptions. A pause with an end (PauseOptions.Until) loses that end.
+// The due times that no later run makes up for are not skipped: those of MisfireAll and of At, also in the schedules of
+// groups. They wait, like the results that the job follows, and run when the pause ends. See [Scheduler.Resume].
+//
+// If the job is paused already, it then stays paused until Resume, also if that pause has an end (PauseOptions.Until).
 // If the job has paused itself (Job.PauseOnFailure), Pause stores the note, and the job stops counting as overdue
 // (Job.SucceedWithin).
 func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
@@ -33,9 +35,9 @@ type PauseOptions struct {
 	// Until is when the job resumes by itself. Default: never. A due time exactly then runs, and a SkipRun stays
 	// in force. If no process runs then, Job.Misfire decides about the due times since the end.
 	//
-	// The newest call counts: it gives a paused job another end, or without Until takes the end away. If the
-	// job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume. The log warns if the end
-	// lifts somebody else's pause, such as an operator's. Use WithActor to show that the pause is your own.
+	// A job can have several pauses, and resumes when the last one ends. So a call can always lengthen the pause, but
+	// shortens only one that the same actor (WithActor) has asked for. Without an actor, it shortens none. If the job
+	// pauses itself (Job.PauseOnFailure), it stays paused until Resume. JobState describes the pause that ends last.
 	Until time.Time
 	// HoldAll lets no attempt of the job start: items without a time or group, backfills and retries wait, too. Running
 	// attempts continue. Trigger still accepts work, and the overlap policy skips no held item. The hold lasts until the
@@ -56,38 +58,8 @@ func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invali
 	if err != nil {
 		return err
 	}
-	change := commit.Fixed(o.command(id))
-	var before *store.Schedule
-	if !o.Until.IsZero() { // the log names the pause that this one replaces, which another node may just have stored
-		if err := c.MakeCurrent(ctx); err != nil {
-			return err
-		}
-		change.Job = id
-		change.Command = func(old planner.StoredJob) (*raftfsm.Command, error) {
-			before = old.State
-			return o.command(id), nil
-		}
-	}
-	out, err := c.Commit(ctx, change)
-	s.notePause(pauserOf(ctx, c), before, out)
+	_, err = c.Commit(ctx, commit.Fixed(o.command(id)))
 	return err
-}
-
-func pauserOf(ctx context.Context, c *commit.Call) logging.Pauser {
-	return logging.Pauser{Actor: c.Actor, InHandler: ctx.Value(handlerCallKey{}) != nil, ByRequest: c.Scope.ByHTTP}
-}
-
-// notePause tells the log of a pause that has been committed, and ignores other outcomes. Only a pause with an end needs
-// the state before it.
-func (s *Scheduler) notePause(by logging.Pauser, before *store.Schedule, out commit.Outcome) {
-	switch pause := out.Cmd.GetPause(); {
-	case pause == nil || out.Err != nil:
-	case pause.Until == 0:
-		call := logging.PauseCall{By: by, Note: out.Cmd.Note, HoldsAll: pause.HoldAll, Changed: out.Res.Changed, At: s.now()}
-		s.eventLog.NotePauseWithoutEnd(pause.Job, call)
-	case out.Res.Changed:
-		s.eventLog.NotePauseWithEnd(pause.Job, by, before, timeFrom(pause.Until))
-	}
 }
 
 // check refuses options that are too long or not valid.
@@ -136,10 +108,12 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 	return err
 }
 
-// Resume continues the job's schedule from now, and lets the executions that the pause has held
-// start, oldest first. Due times during the pause are recorded as skipped. RedriveAll with
-// Query.NeverRan runs them late. Resume also takes back a SkipRun, and counts failures from now
-// (Job.PauseAfterFailures).
+// Resume ends all pauses of the job, whoever has asked for them, and lets the executions that they have held start,
+// oldest first.
+//
+// The due times of MisfireAll and of At that have passed meanwhile run one after the other, within Job.CatchUpMax. Any
+// other schedule continues from now. Its due times are recorded as skipped, and RedriveAll with Query.NeverRan runs them
+// late. Resume also takes back a SkipRun that is still to come, and counts failures from now (Job.PauseAfterFailures).
 func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	c, err := s.beginCall(ctx, checkID("id", id))
 	if err != nil {
@@ -190,11 +164,10 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	return s.setPaused(ctx, c, sel, pauseChange{
 		pauses: true,
 		// A job that has only paused itself must learn of the request, or its return to the code would resume it.
-		changes: func(st *store.Schedule) bool { return !pause.InForce(st) || st.SelfPausedFrom != 0 },
-		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
-		skipped: func(id string) { // the caller relies on the pause that the job has
-			s.notePause(pauserOf(ctx, c), nil, commit.Outcome{Cmd: o.command(id), Res: &raftfsm.Result{}})
+		changes: func(st *store.Schedule) bool {
+			return !pause.InForce(st) || st.SelfPausedFrom != 0 || !store.HasRequestedPause(st, c.Actor, pause.Until)
 		},
+		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
 	})
 }
 
@@ -208,7 +181,6 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	return s.setPaused(ctx, c, sel, pauseChange{
 		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
 		command: s.resumeCommand,
-		skipped: func(string) {},
 	})
 }
 
@@ -217,7 +189,6 @@ type pauseChange struct {
 	pauses  bool
 	changes func(*store.Schedule) bool // reports whether the command would change a job in this state
 	command func(id string, old planner.StoredJob) (*raftfsm.Command, error)
-	skipped func(id string) // learns of each selected job that needs no command
 }
 
 // selectedMax is how many jobs setPaused has in memory: enough to keep the batches in flight.
@@ -236,12 +207,10 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		if err := s.begin(ctx); err != nil {
 			return n, c.Fail(err)
 		}
-		var skipped []string
 		err := s.view(func(r *store.Reader) (err error) {
 			from, more, err = eachSelected(r, sel, from, func(id string, rec *store.Job) error {
 				st, err := r.Schedule(id)
 				if err != nil || !p.changes(st) {
-					skipped = append(skipped, id)
 					return err
 				}
 				old, err := planner.StoredJobOf(r, id, rec, st)
@@ -254,9 +223,6 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		})
 		if err != nil {
 			return n, c.Fail(err)
-		}
-		for _, id := range skipped {
-			p.skipped(id)
 		}
 		if (len(ids) < selectedMax && size < commit.BatchBytes && more) || len(ids) == 0 {
 			continue
@@ -298,14 +264,12 @@ func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string,
 
 // commitPaused pauses or resumes jobs that were read, and returns how many were in the other state before.
 func (s *Scheduler) commitPaused(ctx context.Context, c *commit.Call, p pauseChange, ids []string, read []planner.StoredJob) (n int, err error) {
-	by := pauserOf(ctx, c)
 	err = c.CommitEach(ctx, commit.Changes{
 		Count:   len(ids),
 		Read:    read,
 		Job:     func(i int) string { return ids[i] },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return p.command(ids[i], old) },
 		Done: func(i int, o commit.Outcome) error {
-			s.notePause(by, read[i].State, o)
 			switch {
 			case errors.Is(o.Err, ErrNotFound): // deleted meanwhile
 			case o.Err != nil:

@@ -12,6 +12,7 @@ import (
 	"github.com/chronos-go/chronos/internal/commit/groupschedules"
 	"github.com/chronos-go/chronos/internal/planner/simulate"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/store"
 )
 
 // maxSamplesPerJob is how many past executions of each job are used for its expected duration.
@@ -220,7 +221,12 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 	if limit.Rate == 0 { // only rates are simulated, not slots
 		limit = Concurrency{}
 	}
+	keptMax := 0
+	if j.Misfire == MisfireAll && j.State.Paused {
+		keptMax = cmp.Or(j.CatchUpMax, catchUpDefault)
+	}
 	return simulate.Job{
+		KeptMax: keptMax, OnlyDates: j.State.Paused && store.Owes(nil, j.Schedule.String(), 0),
 		TriggersOverlap: cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll, PerGroup: j.mostPerGroup(), Parallel: j.Parallel,
 		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(j.Concurrency.Per, time.Minute), RatePerGroup: j.Concurrency.RatePerGroup,
 		PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
@@ -23,34 +22,6 @@ func logOf(t *testing.T, test func(n *testrig.Node, r *rig)) string {
 		synctest.Wait()
 	})
 	return log.String()
-}
-
-func TestLogTellsNamelessRequestsFromTheProgram(t *testing.T) {
-	type pauser func(n *testrig.Node, r *rig, until time.Time)
-	program := func(n *testrig.Node, _ *rig, until time.Time) {
-		n.Must(n.PauseWith(n.Ctx, "job", chronos.PauseOptions{Until: until}))
-	}
-	nameless := func(_ *testrig.Node, r *rig, until time.Time) {
-		r.call("POST", base+"/jobs/job:pause", apijson.Note{Until: until}).want(http.StatusOK)
-	}
-	ann := func(n *testrig.Node, r *rig, until time.Time) { nameless(n, r.as(anybody), until) }
-	for name, c := range map[string]struct {
-		withoutEnd, withEnd pauser
-		warnings            int
-	}{
-		"the program replaces a request's": {nameless, program, 1},
-		"a request replaces the program's": {program, nameless, 1},
-		"a request replaces ann's":         {ann, nameless, 1},
-		"two nameless requests":            {nameless, nameless, 0},
-		"two requests of ann":              {ann, ann, 0},
-	} {
-		log := logOf(t, func(n *testrig.Node, r *rig) {
-			n.MustPut(chronos.Job{})
-			c.withoutEnd(n, r, time.Time{})
-			c.withEnd(n, r, time.Now().Add(time.Hour))
-		})
-		equal(t, name, strings.Count(log, "has replaced a pause without one"), c.warnings)
-	}
 }
 
 func TestLogWarnsOfARequestForAPayloadBeyondMaxRuns(t *testing.T) {

@@ -157,10 +157,12 @@ func (r *Reader) ExecutionsOfGroup(job, group string, from int64, fn func(exec s
 
 // UpdatePauseEnd sets g.PausedThrough after a read. A resume of the job cannot visit its groups, so each learns of it
 // here. ofJob is the job's state.
-func UpdatePauseEnd(g *GroupSchedule, ofJob *Schedule, now int64) {
+func UpdatePauseEnd(g *GroupSchedule, policies *Definition, ofJob *Schedule, now int64) {
 	if g.JobPausedThrough != ofJob.PausedThrough {
 		g.JobPausedThrough = ofJob.PausedThrough
-		g.PausedThrough = max(g.PausedThrough, ofJob.PausedThrough)
+		if wasKept := ofJob.OwedKeptThrough != 0 && Owes(policies, g.Timing.Schedule, g.Timing.FixedDelay); !wasKept {
+			g.PausedThrough = max(g.PausedThrough, ofJob.PausedThrough)
+		}
 		g.FirstSkipped = 0
 	}
 	// The first due time after a pause is at least a fixed delay later.

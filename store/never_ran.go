@@ -8,6 +8,12 @@ func NeverRan(x *Execution) bool {
 	return (status == Status_STATUS_SKIPPED || status == Status_STATUS_MISSED || status == Status_STATUS_DROPPED) && x.Origin != Origin_ORIGIN_TRIGGER
 }
 
+// IsLateItem reports whether an item has ended without a failure, because it has expired or missed its deadline.
+func IsLateItem(x *Execution) bool {
+	isLate := x.Reason == Reason_REASON_EXPIRED || x.Reason == Reason_REASON_DEADLINE
+	return isLate && x.Origin == Origin_ORIGIN_TRIGGER && (x.Status == Status_STATUS_MISSED || x.Status == Status_STATUS_CANCELED)
+}
+
 // StoredParents returns how many records an execution has of the results that have caused it. In formats 1 to 7, a
 // pause only counts them.
 func StoredParents(x *Execution) uint64 {

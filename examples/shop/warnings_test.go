@@ -12,7 +12,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-var aboutMistake = regexp.MustCompile(`returned nil after its context ended|has replaced a pause without one|has used up MaxRuns`)
+var aboutMistake = regexp.MustCompile(`returned nil after its context ended|has used up MaxRuns`)
 
 // mistakes keeps the lines in which Chronos warns of a likely mistake of the program.
 type mistakes struct {
@@ -59,10 +59,7 @@ func TestMistakesAreNoticed(t *testing.T) {
 			must(s.scheduler.Schedule(ctx, "remind", "ada", chronos.Every(time.Minute), []byte(invoice)))
 			s.kit.Advance(2 * time.Minute)
 		}
-		must(nil, s.scheduler.Pause(chronos.WithActor(ctx, "operator"), "remind", ""))
-		must(nil, s.scheduler.PauseWith(ctx, "remind", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
-		s.kit.Advance(time.Second)
-		if lines := noticed.all(); len(lines) != 3 {
+		if lines := noticed.all(); len(lines) != 2 {
 			t.Errorf("the warnings are %q", lines)
 		}
 	})

@@ -11,8 +11,6 @@ import (
 //
 // Each field names the calls that obey it. The "bulk calls" are CancelAll, CancelGroup, DismissAll, RedriveAll and RetryNow.
 type Scope struct {
-	// ByHTTP says that the call serves a request of the HTTP API, so that a person may have made it.
-	ByHTTP bool
 	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
 	KeepLevel bool
 	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups, Findings and the bulk calls. A bulk

@@ -50,6 +50,9 @@ func (l *look) heldSince(j *job) (since int64) {
 			return false, nil
 		}))
 	}
+	if due := j.state.PausedDue; due != 0 && store.PauseKeepsOwn(j.state, j.record.GetDefinition()) {
+		since = min(due, cmp.Or(since, due))
+	}
 	if j.unfinished() == 0 {
 		return since
 	}

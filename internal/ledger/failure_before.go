@@ -11,7 +11,7 @@ import (
 // ErrFailureIsOver means that nobody needs to act on a failure any more.
 var ErrFailureIsOver = errors.New("nothing to do: the failed execution was redriven or erased")
 
-// A Failure is an execution that has failed for good, with its payload.
+// A Failure is an execution that has failed for good, or a late item (store.IsLateItem), with its payload.
 type Failure struct {
 	Exec    string
 	Record  *store.Execution
@@ -30,11 +30,11 @@ func FailureBefore(r *store.Reader, job, followerID string) (Failure, error) {
 		return Failure{}, fmt.Errorf("execution %s does not follow job %s; undo the edit of its Follow", followerID, job)
 	}
 	x, err := r.Execution(job, p.Execution)
-	wasErased := x == nil && p.Error == "" && p.Status != store.Status_STATUS_LOST // a lost one may never have had an error
+	wasErased := x == nil && p.Error == "" && p.Status != store.Status_STATUS_LOST && !p.LateItem // these may never have had an error
 	switch {
 	case err != nil:
 		return Failure{}, err
-	case wasErased, x != nil && (!HasFailed(x) || x.EndedAt != p.EndedAt):
+	case wasErased, x != nil && (x.Status != p.Status || x.EndedAt != p.EndedAt):
 		return Failure{}, ErrFailureIsOver
 	case x == nil:
 		x = scheduledRunOf(p)

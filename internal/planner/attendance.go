@@ -84,7 +84,10 @@ func (a *attendance) at(now int64) present {
 }
 
 // present is the time at which a pass plans.
-type present struct{ now, outageEnd int64 }
+type present struct {
+	now, outageEnd int64
+	keptThrough    int64 // a pause has kept the due times up to here, for the series that is being planned; else 0
+}
 
 // missed reports whether an outage has delayed a start by more than misfireAfter.
 func (t present) missed(start int64) bool { return t.outageEnd-start > misfireAfter }

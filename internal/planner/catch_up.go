@@ -148,6 +148,8 @@ func (p *lateRunPolicy) decide(due, start int64, isLatest bool) (run bool, reaso
 	switch {
 	case wasEdited && !p.sched.Counts(time.Unix(0, due)):
 		return false, store.Reason_REASON_EDIT
+	case due <= p.keptThrough && p.def.Misfire != store.Misfire_MISFIRE_ALL: // one of several fixed dates
+		return true, store.Reason_REASON_NONE
 	case p.sched.PassedAtMove(due) && start < p.now-misfireAfter: // the move has missed it, so the misfire policy decides without an outage
 	case wasEdited && ((isFirst && !isLate(p.st, p.now)) || p.sched.Is(schedule.KindAt)): // a fixed date runs however late it is
 		return true, store.Reason_REASON_NONE

@@ -13,7 +13,8 @@ import (
 )
 
 // A job's own series leaves the due index when it stops. That of a group stays there, and the planner passes over its
-// due times. Those of a retired job wait, as in an outage.
+// due times. Those of a retired job wait, as in an outage. The owed ones of a paused job get their runs, which the pause
+// holds. So a pause of the group, an edit or a removal finds no due times that have waited.
 
 // A GroupSeries is the schedule of a group, with all that can keep it from running.
 type GroupSeries struct {
@@ -38,7 +39,7 @@ func (r *SeriesReader) Group(job, group string, now int64) (GroupSeries, error) 
 	if g == nil {
 		return out, err
 	}
-	store.UpdatePauseEnd(g, out.ofJob, now)
+	store.UpdatePauseEnd(g, out.policies, out.ofJob, now)
 	if out.ofJob.PausedGroups == 0 {
 		return out, nil
 	}
@@ -55,11 +56,25 @@ func (s GroupSeries) JobExists() bool { return s.policies != nil }
 // Paused reports whether the group or its job is paused.
 func (s GroupSeries) Paused() bool { return s.pause != nil || s.ofJob.GetPaused() }
 
+// isKept reports whether the job is paused, and the due times of the series wait for the end of that pause.
+func (s GroupSeries) isKept() bool {
+	t := s.Record.GetTiming()
+	return s.pause == nil && store.PauseKeeps(s.ofJob, s.policies, t.GetSchedule(), t.GetFixedDelay())
+}
+
+// isSkipping reports whether a pause skips the due times at present.
+func (s GroupSeries) isSkipping() bool { return s.Paused() && !s.isKept() }
+
+// hasKeptMax reports whether as many runs wait for the end of the job's pause as a catch-up may have.
+func (s GroupSeries) hasKeptMax() bool {
+	return s.isKept() && s.policies.CatchUpMax > 0 && s.Record.State.Active >= uint64(s.policies.CatchUpMax)
+}
+
 // Retired reports whether the job only waits for its removal.
 func (s GroupSeries) Retired() bool { return raftfsm.Retired(s.policies) }
 
-// hasPausedDue reports whether the next due time is in a pause, which may have ended.
-func (s GroupSeries) hasPausedDue() bool { return s.Paused() || s.Record.PausedThrough != 0 }
+// hasPausedDue reports whether the next due time is in a pause that skips it, which may have ended.
+func (s GroupSeries) hasPausedDue() bool { return s.isSkipping() || s.Record.PausedThrough != 0 }
 
 // stored returns the series as a job, which is paused if its next due time is.
 func (s GroupSeries) stored(r *store.Reader) (StoredJob, error) {
@@ -78,7 +93,7 @@ func (s GroupSeries) stored(r *store.Reader) (StoredJob, error) {
 // pausedThrough returns the last time up to now that was in a pause.
 func (s GroupSeries) pausedThrough(now int64) int64 {
 	switch {
-	case !s.Paused():
+	case !s.isSkipping():
 		return min(now, s.Record.PausedThrough)
 	case s.pause == nil && s.ofJob.PauseUntil != 0:
 		return min(now, s.ofJob.PauseUntil-1)
@@ -88,7 +103,7 @@ func (s GroupSeries) pausedThrough(now int64) int64 {
 
 // isStopped reports whether the due times get no runs at present.
 func (s GroupSeries) isStopped() bool {
-	return s.Paused() || s.Retired() || maxRunsUsedUp(s.policies, s.Record.State)
+	return s.isSkipping() || s.hasKeptMax() || s.Retired() || maxRunsUsedUp(s.policies, s.Record.State)
 }
 
 // passOver returns the Fire that takes a series past the due times that get no run, as a resume does for a job.
@@ -112,7 +127,7 @@ func (s GroupSeries) passOver(r *store.Reader, schedules *schedule.Cache, now in
 	if s.Record.Timing.FixedDelay > 0 && !s.isStopped() { // it counts from the end of the pause
 		fire.NextDue = nextAfter(sched, through.UnixNano()+1)
 	}
-	fire.Spans = s.splitAtExcuses(due, stored, s.unrecordedUpTo(due, stored, through), through)
+	fire.Spans = s.splitAtExcuses(due, stored, s.unrecordedUpTo(due, stored, through, store.Reason_REASON_CATCH_UP_MAX), through)
 	return fire, nil
 }
 
@@ -144,18 +159,18 @@ func (s GroupSeries) splitAtExcuses(due *DueTimes, stored StoredJob, rest *raftf
 }
 
 // unrecordedUpTo returns the record for the passed due times of a series that is stopped or removed, nil if there is
-// none. Beyond MaxRuns, a job has no due times, so they get no record.
-func (s GroupSeries) unrecordedUpTo(due *DueTimes, stored StoredJob, through time.Time) *raftfsm.Span {
+// none. why is the reason unless a pause skips them. Beyond MaxRuns, a job has no due times, so they get no record.
+func (s GroupSeries) unrecordedUpTo(due *DueTimes, stored StoredJob, through time.Time, why store.Reason) *raftfsm.Span {
 	if maxRunsUsedUp(s.policies, s.Record.State) {
 		return nil
 	}
-	return due.UnrecordedUpTo(s.ID(), stored, through, store.Reason_REASON_DELETED)
+	return due.UnrecordedUpTo(s.ID(), stored, through, why)
 }
 
 // NextRun returns the first due time that may get a run, 0 if there is none at present.
 func (s GroupSeries) NextRun(r *store.Reader, schedules *schedule.Cache, now int64) (int64, error) {
 	switch {
-	case s.isStopped():
+	case s.Paused() || s.isStopped():
 		return 0, nil
 	case s.hasPausedDue():
 		fire, err := s.passOver(r, schedules, now)
@@ -167,7 +182,7 @@ func (s GroupSeries) NextRun(r *store.Reader, schedules *schedule.Cache, now int
 // afterEndedPause returns the series as it is once the planner has passed over a pause that has ended, and the records
 // of that pause. If the schedule cannot be read, it returns s, because an edit is what repairs that.
 func (s GroupSeries) afterEndedPause(r *store.Reader, schedules *schedule.Cache, now int64) (GroupSeries, []*raftfsm.Span) {
-	if s.Record.GetPausedThrough() == 0 || s.Paused() {
+	if s.Record.GetPausedThrough() == 0 || s.isSkipping() {
 		return s, nil
 	}
 	fire, err := s.passOver(r, schedules, now)
@@ -201,7 +216,7 @@ func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.T
 	def := definitionOf(t, s.policies)
 	var due DueAfterPut
 	skipsAreOwed := store.Owes(s.policies, t.Schedule, t.FixedDelay) && !store.IsHoliday(s.pause, true) // their repair runs them
-	if s.Paused() && s.Record.GetFirstSkipped() != 0 && !skipsAreOwed && times.IsMove(s.ID(), def, old) {
+	if s.isSkipping() && s.Record.GetFirstSkipped() != 0 && !skipsAreOwed && times.IsMove(s.ID(), def, old) {
 		due, edit.FirstSkipped, err = s.moveDuringPause(times, old, t, now)
 	} else {
 		const startOver = true
@@ -245,7 +260,7 @@ func (s GroupSeries) moveDuringPause(times *DueTimes, old StoredJob, t *store.Ti
 		return due, 0, err
 	}
 	through := s.pausedThrough(now.UnixNano())
-	unrecorded := s.unrecordedUpTo(times, old, time.Unix(0, through))
+	unrecorded := s.unrecordedUpTo(times, old, time.Unix(0, through), store.Reason_REASON_PAUSED)
 	old.State.PausedDue = s.Record.FirstSkipped
 	due, err = times.dueAfterMove(s.ID(), sched, old, now)
 	due.Missed = unrecorded
@@ -262,7 +277,7 @@ func (s GroupSeries) Removal(r *store.Reader, schedules *schedule.Cache, now tim
 	if err != nil {
 		return nil, err
 	}
-	overdue := s.unrecordedUpTo(dueTimesIn(r, schedules), old, now)
+	overdue := s.unrecordedUpTo(dueTimesIn(r, schedules), old, now, store.Reason_REASON_DELETED)
 	return &raftfsm.UnscheduleGroup{Job: s.Job, Group: s.Group, Overdue: overdue, BaseDue: old.Due()}, nil
 }
 
@@ -287,8 +302,11 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 		return nil, nil
 	case p.awaitsClock(r, e, t.now):
 		return nil, nil
-	case s.Paused() && s.pausedThrough(t.now) < e.At: // the job is about to resume by itself
+	case s.isSkipping() && s.pausedThrough(t.now) < e.At: // the job is about to resume by itself
 		p.agenda.revisitAt(e, t.now+int64(busyDelay))
+		return nil, nil
+	case s.hasKeptMax() && e.At > t.now: // the pause may end before
+		p.agenda.revisitAt(e, e.At)
 		return nil, nil
 	case s.isStopped() || s.hasPausedDue():
 		return s.passOver(r, p.cfg.Schedules, t.now)
@@ -296,5 +314,10 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 	if s.ofJob.ActiveGrouped > unfinishedRunsMax {
 		p.passLength = min(p.passLength, shortPass)
 	}
-	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t.afterReturn(s.ofJob))
+	job := asJob(s.Record, s.policies)
+	t = t.afterReturn(s.ofJob).afterPause(s.ofJob, job.Definition, e.At)
+	if s.isKept() {
+		t.keptThrough = maxTime
+	}
+	return p.fireBySchedule(r, e, job, s.Record.State, t)
 }

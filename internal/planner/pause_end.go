@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -10,6 +11,8 @@ import (
 
 // Resume returns the command that resumes a paused job. The command records the due times that passed
 // during the pause as skipped, and sets the next one. It fails if the schedule is invalid, or cannot be read.
+//
+// If the pause has kept owed due times, the first of them is the next one, and the planner catches up from there.
 //
 // A pause whose end has come was over at that time, however late this is. The next due time may then have
 // passed, and the misfire policy applies to it.
@@ -22,13 +25,16 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	if endHasCome {
 		lastPaused = time.Unix(0, st.PauseUntil-1) // a due time at the very end is not in the pause
 	}
-	var skippedDuringPause *raftfsm.Span
-	if st.Paused { // a caller may also resume a job that is not paused
-		skippedDuringPause = d.UnrecordedUpTo(job, stored, lastPaused, store.Reason_REASON_PAUSED)
-	}
 	// The state machine refuses the command if the job no longer matches the Base fields. Withdrawn counts
 	// the job's executions that were created ahead of time and then deleted unstarted.
-	out := &raftfsm.Resume{Job: job, Paused: skippedDuringPause, BaseVersion: stored.Job.Version, BaseDue: nextDueAtPause, BaseWithdrawn: st.Withdrawn}
+	out := &raftfsm.Resume{Job: job, BaseVersion: stored.Job.Version, BaseDue: nextDueAtPause, BaseWithdrawn: st.Withdrawn}
+	if store.PauseKeepsOwn(st, def) && nextDueAtPause != 0 && nextDueAtPause <= now.UnixNano() {
+		out.NextDue = nextDueAtPause
+		return out, nil
+	}
+	if st.Paused { // a caller may also resume a job that is not paused
+		out.Paused = d.UnrecordedUpTo(job, stored, lastPaused, store.Reason_REASON_PAUSED)
+	}
 	stoppedAt := cmp.Or(nextDueAtPause, st.WithheldDue) // a due time that MaxRuns withholds moves past the pause, too
 	if def.Schedule == "" || stoppedAt == 0 {
 		return out, nil
@@ -51,6 +57,37 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 		out.NextDue = next.UnixNano()
 	}
 	return out, nil
+}
+
+// afterPause lets a pause that has kept the next due time of a series count as an outage.
+func (t present) afterPause(ofJob *store.Schedule, def *store.Definition, nextDue int64) present {
+	end := ofJob.OwedKeptThrough
+	isFromFastClock := end > t.now+clockSlack
+	if end == 0 || isFromFastClock || !store.Owes(def, def.Schedule, def.FixedDelay) {
+		return t
+	}
+	t.keptThrough = end
+	if nextDue <= end {
+		t.outageEnd = max(t.outageEnd, min(end, t.now))
+	}
+	return t
+}
+
+// skipBackfilled records the due times that a pause has kept as skipped, if a backfill has run them meanwhile.
+func skipBackfilled(r *store.Reader, fire *raftfsm.Fire, t present) error {
+	if fire.Group != "" || fire.ExpectDue > t.keptThrough {
+		return nil
+	}
+	backfills, err := r.Backfills(fire.Job)
+	fire.Runs = slices.DeleteFunc(fire.Runs, func(run *raftfsm.Run) bool {
+		if run.Due > t.keptThrough || !store.IsBackfilled(backfills, run.Due, run.Due) {
+			return false
+		}
+		fire.Spans = append(fire.Spans, &raftfsm.Span{From: run.Due, To: run.Due, Count: 1, Status: store.Status_STATUS_SKIPPED, Reason: store.Reason_REASON_PAUSED})
+		return true
+	})
+	slices.SortStableFunc(fire.Spans, func(a, b *raftfsm.Span) int { return cmp.Compare(a.From, b.From) })
+	return err
 }
 
 // endPause returns the command that resumes a job whose pause has come to its end. It returns nil

@@ -111,7 +111,7 @@ const (
 
 func (d *DueTimes) stageOf(job string, stored StoredJob, newStart int64, now time.Time) stage {
 	st := stored.State
-	if st.Paused || newStart <= st.LastDue {
+	if stored.skipsDueTimes() || newStart <= st.LastDue {
 		return underWay
 	}
 	if stored.Job.Definition.Schedule == "" {
@@ -183,8 +183,8 @@ func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *sc
 		}
 		next, ok := sched.Next(time.Unix(0, due)) // new time-zone data has moved the due time
 		return DueAfterPut{Next: next.UnixNano()}, ok
-	case old.State.Paused:
-		return DueAfterPut{}, false // the due times of a pause never run late
+	case old.skipsDueTimes():
+		return DueAfterPut{}, false
 	}
 	return d.keepMissedInBothSchedules(job, sched, old, now)
 }

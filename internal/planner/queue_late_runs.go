@@ -6,15 +6,17 @@ import (
 )
 
 // queuesRuns reports whether the next runs of a job wait for their turn, although it skips other overlaps. They do if
-// they are late, or come due behind late runs.
-func queuesRuns(r *store.Reader, job string, def *store.Definition, st *store.Schedule, now int64) (bool, error) {
+// they are late, or come due behind late runs. The runs that a pause has kept do so under every policy that forbids overlaps.
+func queuesRuns(r *store.Reader, job string, def *store.Definition, st *store.Schedule, t present) (bool, error) {
 	switch {
+	case st.NextDue <= t.keptThrough:
+		return def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL, nil
 	case !def.QueueLateRuns:
 		return false, nil
-	case isLate(st, now):
+	case isLate(st, t.now):
 		return true, nil
 	}
-	return worksOffLateRuns(r, job, st)
+	return worksOffLateRuns(r, job, st, t)
 }
 
 // overlapOf returns the overlap policy of the runs of a Fire.
@@ -27,7 +29,7 @@ func overlapOf(fire *raftfsm.Fire, def *store.Definition) store.Overlap {
 
 // worksOffLateRuns reports whether a job is busy only because it has yet to catch up: its newest run was queued, and
 // is unfinished. That ends once no execution ends between two due times, or the queue of a slow job would grow forever.
-func worksOffLateRuns(r *store.Reader, job string, st *store.Schedule) (behind bool, err error) {
+func worksOffLateRuns(r *store.Reader, job string, st *store.Schedule, t present) (behind bool, err error) {
 	if st.Active == 0 {
 		return false, nil
 	}
@@ -40,7 +42,7 @@ func worksOffLateRuns(r *store.Reader, job string, st *store.Schedule) (behind b
 		if store.KeyOccurrence(key) != newest {
 			return false, nil
 		}
-		wasLate := x.CreatedAt-x.Due > misfireAfter
+		wasLate := x.CreatedAt-x.Due > misfireAfter || x.Due <= t.keptThrough
 		behind = x.HasOverlap && x.EndedAt == 0 && (wasLate || st.LastEnd > x.CreatedAt)
 		return !behind, nil
 	})

@@ -63,6 +63,11 @@ func (stored StoredJob) Due() int64 {
 	return stored.State.NextDue
 }
 
+// skipsDueTimes reports whether a pause skips the job's due times. Those that a pause keeps count as overdue.
+func (stored StoredJob) skipsDueTimes() bool {
+	return stored.State.Paused && !store.PauseKeepsOwn(stored.State, stored.Job.GetDefinition())
+}
+
 // withScheduleOfMissed returns a copy whose missed due times are counted by sched. Otherwise that
 // schedule is built from the job's versions in the store.
 func (stored StoredJob) withScheduleOfMissed(sched *schedule.Schedule) StoredJob {
@@ -93,7 +98,7 @@ func dueTimesIn(r *store.Reader, schedules *schedule.Cache) *DueTimes {
 const unrecordedCountMax = 1_000_000
 
 // UnrecordedUpTo returns a span, one record for a range of due times, for those that have passed by now
-// without a fire. It returns nil if there are none. They are skipped if the job is paused, else
+// without a fire. It returns nil if there are none. They are skipped if a pause skips them, else
 // missed for the reason why.
 func (d *DueTimes) UnrecordedUpTo(job string, stored StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
 	return d.unrecordedSpan(unrecordedCountMax, job, stored, now, why)
@@ -108,7 +113,7 @@ func (d *DueTimes) unrecordedSpan(maxCount uint64, job string, stored StoredJob,
 		return nil
 	}
 	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
-	if stored.State.Paused {
+	if stored.skipsDueTimes() {
 		span.Status = store.Status_STATUS_SKIPPED
 		span.Reason = store.Reason_REASON_PAUSED
 	}

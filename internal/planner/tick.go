@@ -47,7 +47,7 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 		p.agenda.revisitAt(e, due)
 		return nil, nil
 	}
-	fire, err := p.fireBySchedule(r, e, job, st, t.afterReturn(st))
+	fire, err := p.fireBySchedule(r, e, job, st, t.afterReturn(st).afterPause(st, job.Definition, due))
 	if err == nil && p.crowd.isSurplus(e, job.Definition, fire, now) {
 		p.agenda.planAgain(e, due)
 		return nil, nil
@@ -119,7 +119,7 @@ func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Sch
 // later ones up to now.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, t present) (fire *raftfsm.Fire, err error) {
 	fire = emptyFire(id, job, st)
-	if fire.Queue, err = queuesRuns(r, id, job.Definition, st, t.now); err != nil {
+	if fire.Queue, err = queuesRuns(r, id, job.Definition, st, t); err != nil {
 		return nil, err
 	}
 	// Both run however late they are.
@@ -137,6 +137,9 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 		fireOnTime(fire, sched, st.NextDue)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := skipBackfilled(r, fire, t); err != nil {
 		return nil, err
 	}
 	spreadMissedRuns(fire, job.Definition, t)

@@ -37,7 +37,6 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
 		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/system/client repeats the other calls
-		{"ByHTTP", bridge.Scope{ByHTTP: true}, ""},                          // it changes only the log
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""},                    // the level is the highest; see TestScopeKeepsTheLevel
 	}
 	unrestricted := answersInScope(t, bridge.Scope{})

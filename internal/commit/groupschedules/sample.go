@@ -119,7 +119,7 @@ func (s Sampler) read(r *store.Reader, job, group string) (*simulate.GroupSchedu
 		return nil, nil //nolint:nilerr // the planner cannot run it either, and reports that
 	}
 	return &simulate.GroupSchedule{
-		Group: group, Schedule: sched, Runs: int(g.State.Runs),
+		Group: group, Schedule: sched, OnlyDates: store.Owes(nil, g.Timing.Schedule, g.Timing.FixedDelay), Runs: int(g.State.Runs),
 		LastDue: timeOf(g.State.LastDue), NextDue: timeOf(g.State.NextDue), UpdatedAt: timeOf(g.Timing.Since),
 	}, nil
 }

@@ -61,12 +61,10 @@ type Log struct {
 	thisNodeWrites bool      // this node logs the current change
 	nextSummaryAt  time.Time // when the next summary is due, zero if none is open
 	lineLimits     map[string]*lineLimit
-	failing        map[string]*jobFailures  // by job
-	advised        map[string]bool          // jobs about whose triggers the log has warned
-	retries        map[string]plainRetry    // by job
-	warned         map[jobWarning]bool      // see WarnOnce
-	namelessPauses map[string]namelessPause // by job
-	pauseCalls     map[string]pauseCalls    // by job
+	failing        map[string]*jobFailures // by job
+	advised        map[string]bool         // jobs about whose triggers the log has warned
+	retries        map[string]plainRetry   // by job
+	warned         map[jobWarning]bool     // see WarnOnce
 	outage         outage
 	bulk           bulk
 }
@@ -76,7 +74,7 @@ func New(cfg Config) *Log {
 	return &Log{
 		cfg: cfg, writer: newWriter(cfg.Logger), missingWatcher: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
 		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{}, advised: map[string]bool{}, retries: map[string]plainRetry{},
-		warned: map[jobWarning]bool{}, namelessPauses: map[string]namelessPause{}, pauseCalls: map[string]pauseCalls{},
+		warned: map[jobWarning]bool{},
 	}
 }
 

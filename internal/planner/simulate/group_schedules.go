@@ -14,6 +14,7 @@ import (
 type GroupSchedule struct {
 	Group                       string
 	Schedule                    *schedule.Schedule
+	OnlyDates                   bool
 	Runs                        int
 	LastDue, NextDue, UpdatedAt time.Time
 	Weight                      int // how many groups it stands for; more than 1 in a sample
@@ -25,7 +26,7 @@ func (s *simulation) addGroupSchedules(owner *job) {
 		series := &job{
 			Job: &Job{
 				ID: store.SeriesID(owner.ID, g.Group), Schedule: g.Schedule, Runs: g.Runs, LastDue: g.LastDue, NextDue: g.NextDue, UpdatedAt: g.UpdatedAt,
-				MaxRuns: owner.MaxRuns, Paused: owner.Paused, PausedUntil: owner.PausedUntil,
+				MaxRuns: owner.MaxRuns, Paused: owner.Paused, PausedUntil: owner.PausedUntil, KeptMax: owner.KeptMax, OnlyDates: g.OnlyDates,
 			},
 			owner: owner, weight: g.Weight, result: owner.result, slow: owner.slow,
 		}
@@ -42,7 +43,7 @@ func (s *simulation) addGroupFire(series *job) {
 	g := j.groupNamed(name)
 	fire := Fire{Job: j.ID, Group: name, Due: series.due.UTC()}
 	run := member{earliest: series.plannedStart(), limit: j.RunsPerGroup, series: series}
-	if stopsEarlier(j.Overlap) && !series.isFixedDelay() {
+	if stopsEarlier(j.Overlap) && !series.isFixedDelay() && !series.isKept() {
 		run.stoppedAt = series.next
 	}
 	var unfinished, work int
@@ -50,7 +51,9 @@ func (s *simulation) addGroupFire(series *job) {
 		unfinished, work = g.unfinishedAt(fire.Due)
 	}
 	fire.Overlap = unfinished > 0 || g.stoppedAt.Equal(fire.Due)
-	fire.Status, fire.Reason = j.refusalBeside(unfinished - work)
+	if !series.isKept() {
+		fire.Status, fire.Reason = j.refusalBeside(unfinished - work)
+	}
 
 	series.counted++
 	j.result.addDueTimes(fire.Due, series.weight)

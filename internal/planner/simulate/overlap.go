@@ -49,6 +49,8 @@ func (j *job) setNote() {
 		j.result.Note = "it has no schedule, and follows " + j.Follows
 	case j.Schedule == nil && j.Schedules == 0:
 		j.result.Note = "it has no schedule, and is due when it is triggered"
+	case j.Paused && !j.PausedUntil.IsZero() && (j.OnlyDates || j.KeptMax > 0):
+		j.result.Note = "it is paused, and its due times wait until " + j.PausedUntil.UTC().Format(time.RFC3339) + "; those before the period are not counted"
 	case j.Paused && !j.PausedUntil.IsZero():
 		j.result.Note = "it is paused, and not due until " + j.PausedUntil.UTC().Format(time.RFC3339)
 	case j.Paused:
@@ -72,7 +74,7 @@ func (j *job) isFixedDelay() bool { return j.Schedule.Is(schedule.KindAfter) }
 // has ended.
 func (j *job) begin(from, to time.Time) bool {
 	j.runs = j.Runs
-	if j.Paused { // the schedule counts from the end of the pause
+	if j.Paused && !j.keepsDueTimes() { // the schedule counts from the end of the pause
 		from = later(from, j.PausedUntil)
 	}
 	ok := true
@@ -115,16 +117,29 @@ func (j *job) step(to time.Time) bool {
 		}
 		j.next, _ = j.Schedule.Next(j.due.Add(duration))
 	}
+	if j.isKept() && !j.OnlyDates && j.counted >= j.KeptMax && j.next.Before(j.PausedUntil) {
+		j.next, _ = j.Schedule.Next(j.PausedUntil.Add(-time.Nanosecond))
+	}
 	j.due = j.next
 	return !j.due.IsZero() && !j.due.After(to) && j.hasRunsLeft()
 }
 
-// plannedStart returns the current due time with its jitter, and sets j.next. A fixed delay has neither.
+// keepsDueTimes reports whether the due times of the job's pause run at its end.
+func (j *job) keepsDueTimes() bool { return j.OnlyDates || (j.KeptMax > 0 && !j.isFixedDelay()) }
+
+// isKept reports whether the current due time waits for the end of a pause.
+func (j *job) isKept() bool { return j.isPausedAt(j.due) && j.keepsDueTimes() }
+
+// plannedStart returns the current due time with its jitter, or the end of the pause that keeps it, and sets j.next.
+// A fixed delay has neither.
 func (j *job) plannedStart() time.Time {
 	if j.isFixedDelay() {
 		return j.due
 	}
 	j.next, _ = j.Schedule.Next(j.due)
+	if j.isKept() {
+		return j.PausedUntil
+	}
 	return j.due.Add(j.Schedule.Offset(j.ID, j.due, j.next))
 }
 
@@ -139,7 +154,11 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 		j.countDueTime(&fire)
 		return fire, time.Time{}
 	}
-	j.decideStart(&fire, j.Overlap, j.due, start, limits, false)
+	policy := j.Overlap
+	if j.isKept() && policy != store.Overlap_OVERLAP_ALLOW_ALL {
+		policy = store.Overlap_OVERLAP_QUEUE
+	}
+	j.decideStart(&fire, policy, j.due, start, limits, false)
 	j.countDueTime(&fire)
 	if fire.Start.IsZero() {
 		j.result.Lost++ // the overlap policy has refused it
@@ -147,7 +166,7 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 		j.runs++
 	}
 	end = fire.Start.Add(j.result.Typical)
-	if stopsEarlier(j.Overlap) && !j.next.IsZero() && j.next.Before(end) {
+	if stopsEarlier(policy) && !j.next.IsZero() && j.next.Before(end) {
 		end = j.next // the next execution cancels this one
 	}
 	return fire, end

@@ -47,6 +47,8 @@ type Job struct {
 
 	Paused      bool
 	PausedUntil time.Time // zero: until somebody resumes it
+	KeptMax     int       // how many due times of a schedule wait for the end of the pause, under MisfireAll
+	OnlyDates   bool      // the schedule has only fixed dates, which all wait
 	SkipDue     time.Time // this due time is skipped
 	Runs        int       // that it has had
 	LastDue     time.Time // up to here due times are among the Runs

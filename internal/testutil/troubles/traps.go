@@ -37,12 +37,6 @@ var Traps = []Trap{
 		s.enqueue("convert", 1, chronos.TriggerRequest{})
 		s.Pass(time.Minute)
 	}},
-	{"a pause with an end has replaced a pause without one", func(s *Service) {
-		s.MustPut(chronos.Job{ID: "sync"})
-		s.Must(s.Pause(chronos.WithActor(s.Ctx, "support"), "sync", ""))
-		s.Must(s.PauseWith(s.Ctx, "sync", chronos.PauseOptions{Until: time.Now().Add(time.Hour)}))
-		s.Pass(time.Minute)
-	}},
 	{"the label chronos.alarm has an unknown value", func(s *Service) {
 		for _, description := range []string{"first", "edited"} {
 			s.MustPut(chronos.Job{ID: "sync", Description: description, Labels: map[string]string{chronos.AlarmLabel: "false"}})

@@ -21,9 +21,10 @@ type endedExecution = store.Parent
 const noticeBytesMax = store.MaxRecord / 2
 
 // queueForFollowers queues a notice that x has ended for the jobs that run after its job (Job.Follow), if
-// there are any. There is no notice if x has had no attempt since its creation or last redrive.
+// there are any. There is no notice if x has had no attempt since its creation or last redrive, unless it is a late item.
 func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution) error {
-	if len(e.m.followers.current) == 0 || !store.HasStarted(x) {
+	isLateItem := store.IsLateItem(x) && e.follows(lateItemsAreFollowed)
+	if len(e.m.followers.current) == 0 || (!store.HasStarted(x) && !isLateItem) {
 		return nil
 	}
 	labels, err := e.labelsOf(job)
@@ -32,7 +33,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 	}
 	ended := &endedExecution{
 		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
-		EndedAt: x.EndedAt, Depth: x.Depth,
+		EndedAt: x.EndedAt, Depth: x.Depth, LateItem: isLateItem,
 		Sequence: e.applied.Sequence + 1, // provisional: a rule matches only notices numbered after its creation
 	}
 	notice := &store.FollowNotice{Labels: labels, Parent: ended}
@@ -45,7 +46,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 		ended.Error = clip(ended.Error, errorKept)
 	}
 	isLost := x.Status == store.Status_STATUS_LOST && e.follows(lostParentsHaveGroups)
-	if (len(ended.Output) > 0 || ended.Error != "" || isLost) && e.follows(parentsHaveGroups) {
+	if (len(ended.Output) > 0 || ended.Error != "" || isLost || isLateItem) && e.follows(parentsHaveGroups) {
 		ended.Group = x.Group // the copy may outlast x
 	}
 	ended.Sequence = e.nextSequence() // only a notice that is needed uses up a number
@@ -181,8 +182,7 @@ func (e *entry) tryRunFollower(f *followRule, endedRuns []*endedExecution) error
 }
 
 // runFollower makes a job run after executions of other jobs have ended (Job.Follow): once for all, or
-// once for each. If the job is paused, or the chain of jobs is too long, it records that it does not
-// run.
+// once for each. If the chain of jobs is too long, it records that it does not run. A pause holds the runs.
 func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 	job, err := e.loadJob(f.job)
 	if err != nil || !job.exists() || job.generation() != f.Generation {
@@ -204,7 +204,7 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 			err = e.recordNotFollowed(job, ended, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE)
 		case ended.Depth >= store.DepthMax: // the limit stops jobs that follow each other in a cycle
 			err = e.recordNotFollowed(job, ended, store.Status_STATUS_SKIPPED, store.Reason_REASON_DEPTH)
-		case job.state.Paused:
+		case job.state.Paused && !e.follows(pausedFollowerWaits):
 			err = e.keepEndDuringPause(job, ended)
 		default:
 			toFollow = append(toFollow, ended)

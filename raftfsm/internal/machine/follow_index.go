@@ -167,7 +167,7 @@ func rulesAfter(list []*followRule, job string) []*followRule {
 func (f *followRule) matches(notice *store.FollowNotice) bool {
 	ended := notice.Parent
 	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // notices are numbered in order
-	if !whileFollowing || ended.Job == f.job || !endsAs(ended.Status, f.Follow.GetEnding()) {
+	if !whileFollowing || ended.Job == f.job || !endsAs(ended, f.Follow.GetEnding()) {
 		return false
 	}
 	if f.Follow.GetJob() != "" {
@@ -182,12 +182,12 @@ func (f *followRule) matches(notice *store.FollowNotice) bool {
 }
 
 // endsAs reports whether an execution has ended in the way that a job which runs after it asks for.
-func endsAs(status store.Status, want store.Ending) bool {
+func endsAs(ended *endedExecution, want store.Ending) bool {
 	switch want {
 	case store.Ending_ENDING_SUCCESS:
-		return status == store.Status_STATUS_SUCCEEDED
+		return ended.Status == store.Status_STATUS_SUCCEEDED
 	case store.Ending_ENDING_FAILURE:
-		return failed(status)
+		return failed(ended.Status) || ended.LateItem
 	default:
 		return true
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A paused follower keeps the results for which it does not run, as owed work. Until somebody redrives or dismisses it,
-// each result is either in a record with its neighbors, or counted in one record of dropped results.
+// At feature levels 8 and 9, a paused follower does not run for results, and keeps them as owed work. Until somebody
+// redrives or dismisses it, each result is either in a record with its neighbors, or counted in one record of dropped results.
 
 const (
 	// keptResultBytesMax keeps a forgotten pause from filling the disk, which would stop the jobs that it follows.

@@ -25,7 +25,7 @@ func (e *entry) loadGroupSchedule(job *jobState, group string) (*store.GroupSche
 	}
 	g, err := e.tx.GroupSchedule(job.id, group)
 	if g != nil {
-		store.UpdatePauseEnd(g, job.state, e.now)
+		store.UpdatePauseEnd(g, job.definitionOrNil(), job.state, e.now)
 		job.keepForSave(group, g)
 	}
 	return g, err

@@ -7,17 +7,22 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// pause pauses a job on request, until c.Until or, with 0, until it is resumed.
+// pause pauses a job on request, until c.Until or, with 0, until it is resumed. If the job has a longer pause, that
+// goes on; see pause_ends.go.
 //
 // A job with SucceedWithin becomes overdue if it does not succeed in time. A requested pause stops that
 // countdown, the success timer; an automatic pause does not. So if the timer still runs, the request
 // changes even a job that is already paused.
 func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err error) {
-	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
+	request := &store.JobPause{Actor: e.cmd.Actor, Note: e.cmd.Note, Until: c.Until}
+	isNew := e.rememberPause(job, request)
+	if longer := e.pauseBeyond(job, request); longer != nil {
+		return e.pauseWithin(job, c, longer)
+	}
 	wasUnrequested := job.state.SelfPausedFrom != never
 	job.state.SelfPausedFrom = never
 	switch {
-	case c.InForce(job.state) && wasUnrequested:
+	case c.InForce(job.state) && (wasUnrequested || isNew):
 		return &command.Result{Version: job.version()}, e.saveJob(job)
 	case c.InForce(job.state):
 		return &command.Result{Version: job.version()}, nil
@@ -29,13 +34,7 @@ func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err e
 	if err != nil {
 		return nil, err
 	}
-	if holdsMore { // only the resume lets go, so that a pause of many jobs releases nothing by accident
-		job.state.PauseHoldsAll = true
-		if err := e.recallAhead(job); err != nil {
-			return nil, err
-		}
-	}
-	if err := e.recallHeld(job); err != nil {
+	if err := e.holdFor(job, c); err != nil {
 		return nil, err
 	}
 	job.stopSuccessTimer()
@@ -43,6 +42,17 @@ func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err e
 		return nil, err
 	}
 	return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
+}
+
+// holdFor has a paused job hold what a request asks for, and asks nodes for the attempts that must not start.
+func (e *entry) holdFor(job *jobState, c *command.Pause) error {
+	if c.HoldAll && !job.state.PauseHoldsAll { // only the resume lets go, so that a pause of many jobs releases nothing by accident
+		job.state.PauseHoldsAll = true
+		if err := e.recallAhead(job); err != nil {
+			return err
+		}
+	}
+	return e.recallHeld(job)
 }
 
 // recordPause stores who has paused a job and why, and reports the pause.
@@ -92,6 +102,7 @@ func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	if err := e.holdEarlierWork(job); err != nil {
 		return err
 	}
+	e.rememberPause(job, &store.JobPause{Actor: actor, Note: note, ByFailures: true})
 	if job.state.Paused && job.state.PauseUntil == never {
 		return nil
 	}
@@ -114,6 +125,7 @@ func (e *entry) beginPause(job *jobState, actor, note string) error {
 	if err := e.stopSchedule(job); err != nil {
 		return err
 	}
+	job.state.PauseKeepsOwed = e.follows(pauseKeepsOwed)
 	if err := e.recordPause(job, actor, note); err != nil {
 		return err
 	}
@@ -122,7 +134,7 @@ func (e *entry) beginPause(job *jobState, actor, note string) error {
 
 // stopSchedule marks a job as paused, and takes its next due time and its next trigger out of the due index.
 func (e *entry) stopSchedule(job *jobState) error {
-	due := job.state.NextDue // the resume records skipped due times from here on
+	due := job.state.NextDue // the resume runs or skips the due times from here on
 	if err := e.clearNextDue(job.ownSeries()); err != nil {
 		return err
 	}
@@ -135,8 +147,8 @@ func (e *entry) stopSchedule(job *jobState) error {
 	return nil
 }
 
-// resume resumes the schedule of a paused job, and records the due times that have passed meanwhile
-// as skipped. It also takes back a request to skip the next run.
+// resume resumes the schedule of a paused job. The due times that have passed meanwhile are recorded as skipped, or
+// c.NextDue is the first of them. It also takes back a request to skip the next run.
 func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error) {
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
@@ -221,7 +233,14 @@ func (e *entry) clearPause(job *jobState) error {
 		return err
 	}
 	job.state.PausedFor = e.timePaused(job)
+	if job.state.PauseKeepsOwed {
+		job.state.OwedKeptThrough = e.now
+	} else if job.state.Paused {
+		job.state.OwedKeptThrough = never
+	}
 	job.state.Paused = false
+	job.state.PauseKeepsOwed = false
+	job.state.Pauses = nil
 	job.state.PausedDue = 0
 	job.state.PausedAt = 0
 	job.state.PauseActor = ""

@@ -29,8 +29,8 @@ func (s *scenario) groupSchedule(job, group string, now int64) (g *store.GroupSc
 	if g == nil || g.Removed {
 		return nil
 	}
-	_, st := s.state(job)
-	store.UpdatePauseEnd(g, st, now)
+	rec, st := s.state(job)
+	store.UpdatePauseEnd(g, rec.GetDefinition(), st, now)
 	return g
 }
 

@@ -101,6 +101,7 @@ func (p *player) line(words []string) {
 	}
 	cmd.Now = seconds(p.now)
 	cmd.Sender = args["sender"]
+	cmd.Actor = args["actor"]
 	p.result(p.entry(cmd)[0])
 }
 
