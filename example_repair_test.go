@@ -40,7 +40,7 @@ func ExampleScheduler_RedriveAll_neverRan() {
 	defer s.Close()
 	go s.Run(ctx)
 
-	// A customer signs up during a pause, so the first bill is skipped.
+	// A customer signs up during a pause. The job lacks MisfireAll, so the first bill is skipped.
 	err := s.Pause(ctx, "bill", "the prices are wrong")
 	if err == nil {
 		_, err = s.Schedule(ctx, "bill", "customer/7", chronos.Every(30*24*time.Hour).StartingAt(time.Now()), nil)

@@ -82,8 +82,7 @@ func Example_approval() {
 // and the record of its Step. Use the order's ID as the idempotency key. Do not redrive an order that was refunded,
 // because its saved steps say that it is paid.
 //
-// To hold refunds, pause "order/AfterFailure". Failures that arrive meanwhile wait for RedriveAll with NeverRan, so resume
-// that job first after a restore with Hold. An order that a restore ends as lost gets no refund, because it may have
+// To hold refunds, pause "order/AfterFailure". An order that a restore ends as lost gets no refund, because it may have
 // succeeded after the backup. Check such orders by hand.
 //
 // A canceled order is not a failure. To refund it too, define a job with FollowAny, and skip the parents that have

@@ -14,7 +14,7 @@ const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 
 const consequences = {
   pause: 'Its schedule stops, and its items and retries wait until you resume it. Running attempts finish.',
-  resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped, and you can run them afterwards.',
+  resume: 'The schedule continues, and held work starts, also the due times of MisfireAll and of fixed dates. Other due times of the pause are recorded as skipped, and you can run them afterwards.',
 };
 
 export async function trigger(job) {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,8 +26,8 @@ continues.
 With --group, only that group stops, with its schedule, retries and later items.
 That excludes --until and --hold-all.
 
-In a job with MisfireAll, skipped due times must still run, and "chronos status"
-asks for that. But those that the pause of a group skips need not run later.`,
+The due times of MisfireAll and of fixed dates run when the job's pause ends.
+The pause of a group skips them. --until shortens no pause of somebody else.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
   chronos pause bookings --group account/17 --note "disputed"`,
@@ -78,11 +79,19 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 		if err := c.say("%s", pauseText(c, j)); err != nil {
 			return err
 		}
+		if pause, ok := body.(apijson.Note); ok && outlasts(j, pause.Until) {
+			c.warn("%s has a longer pause, which goes on; see chronos why %[1]s", j.ID)
+		}
 		if err := c.reportSkipped(ctx, a, j.skippedIn("")); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// outlasts reports whether a job stays paused after the end that a request has named, which may be zero.
+func outlasts(j job, until time.Time) bool {
+	return !until.IsZero() && j.State.Paused && (j.State.PausedUntil.IsZero() || j.State.PausedUntil.After(until))
 }
 
 // pauseText says whether a job is paused, and when it runs next.

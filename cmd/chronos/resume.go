@@ -22,7 +22,7 @@ func (c *command) resumeCommand() *cobra.Command {
 	var note, group, before string
 	cmd := &cobra.Command{
 		Use: "resume JOB... | --all", Short: "Let a paused job or group go on",
-		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run, but it prints the command that runs them. The reminders and items that\nthe pause has held start.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.\n\n--groups-before leaves the groups that the program has paused, and those that\nwait for the repair of a failure.",
+		Long: "Let the schedule of a paused job go on. What the pause has held starts, also the\ndue times of MisfireAll and of fixed dates. Other due times of the pause do not\nrun, but it prints the command that runs them.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.\n\n--groups-before leaves the groups that the program has paused, and those that\nwait for the repair of a failure.",
 		Example: `  chronos resume nightly-report
   chronos resume bookings --group account/17
   chronos resume --all --note "the database moves"

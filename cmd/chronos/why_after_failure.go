@@ -10,9 +10,9 @@ import (
 // afterFailureSuffix ends the ID of each job that TypedJob.AfterFailure defines. A hash may shorten the part before it.
 const afterFailureSuffix = "/AfterFailure"
 
-// aboutFailedRun has the codes of the command's findings whose Execution may have failed for good. A dismissed run has its
-// status as the code.
-var aboutFailedRun = slices.Concat(unsuccessful, []string{"group-failed", "blocked"})
+// aboutFailedRun has the codes of the command's findings whose Execution may have failed for good, or have come too late.
+// A dismissed run has its status as the code.
+var aboutFailedRun = slices.Concat(unsuccessful, []string{"missed", "canceled", "group-failed", "blocked"})
 
 // aboutAfterFailure adds a finding for each call of AfterFailure that acts on a failure of the earlier findings.
 func (e *explanation) aboutAfterFailure(ctx context.Context, a *api) error {

@@ -66,7 +66,7 @@ type Jobs struct {
 // Note is the body of a pause. The published schema has its name.
 type Note struct {
 	Note    string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
-	Until   time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
+	Until   time.Time `json:"until,omitzero" doc:"when the job resumes by itself, unless another actor or a failure has paused it for longer; default: it does not"`
 	HoldAll bool      `json:"hold_all,omitempty" doc:"also holds runs by hand, backfills and single redrives until the pause ends"`
 }
 
