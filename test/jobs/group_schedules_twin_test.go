@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,7 +53,9 @@ func (w *twins) putTwin(schedule chronos.Schedule, payload []byte) error {
 }
 
 func (w *twins) editPolicies() {
-	w.policies.Misfire = drawn(w, rig.Misfires...)
+	if misfire := drawn(w, rig.Misfires...); !w.paused || misfire != chronos.MisfireAll {
+		w.policies.Misfire = misfire
+	}
 	w.policies.CatchUpWindow = drawn(w, 0, 0, 2*time.Hour)
 	w.note("policies", w.policies.Overlap, w.policies.Misfire, w.policies.CatchUpWindow)
 	w.MustPut(w.policies)
@@ -74,7 +77,12 @@ func (w *twins) move() {
 	w.set(w.unzoned.In(rig.Zone(drawn(w, "Europe/Berlin", "America/New_York", "Asia/Tokyo"))))
 }
 
+func isDate(schedule chronos.Schedule) bool { return strings.HasPrefix(schedule.String(), "@at ") }
+
 func (w *twins) set(schedule chronos.Schedule) {
+	if w.paused && isDate(schedule) {
+		return
+	}
 	payload := []byte(strconv.Itoa(w.random.IntN(100)))
 	_, err := w.Schedule(w.Ctx, "job", "g", schedule, payload)
 	w.note("schedule", schedule, err)
@@ -88,12 +96,13 @@ func (w *twins) set(schedule chronos.Schedule) {
 }
 
 // togglePause pauses only idle twins, because a pause holds the waiting runs of a group, and not those of a job.
+// Paused twins owe nothing, because a group gets its owed runs during the pause, and a job at its end.
 func (w *twins) togglePause() {
 	switch {
 	case w.paused:
 		w.note("resume")
 		w.Must(errors.Join(w.Resume(w.Ctx, "twin"), w.Resume(w.Ctx, "job"), w.ResumeGroup(w.Ctx, "job", "g")))
-	case w.MustGet("twin").State.Unfinished > 0:
+	case w.MustGet("twin").State.Unfinished > 0, w.policies.Misfire == chronos.MisfireAll, isDate(w.schedule):
 		return
 	case w.random.IntN(2) == 0:
 		w.note("pause the group")
