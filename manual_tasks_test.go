@@ -317,9 +317,6 @@ func TestTaskMonthlyBill(t *testing.T) {
 			p.pause("bill")
 			p.want(13*time.Hour, "bill")
 			p.resume("bill")
-			p.want(time.Hour, "bill")
-			p.wantFindings("dropped")
-			p.redriveAll(chronos.Query{Job: "bill", NeverRan: true})
 			p.want(time.Minute, "bill", "ada 2000-01")
 			p.wantFindings()
 		},
@@ -508,15 +505,12 @@ func TestChooseHowToStopACustomer(t *testing.T) {
 		p.want(time.Minute, "bill")
 		p.wantFindings()
 	})
-	withService(t, "a pause of the job stays owed until the customer leaves", func(p *service) {
+	withService(t, "a pause of the job keeps the bills until the customer leaves", func(p *service) {
 		p.subscribe("ada", 1)
 		p.must(p.Scheduler().Pause(p.ctx, "bill", ""))
 		p.wantBillsUpToMarch()
-		p.must(p.Scheduler().Resume(p.ctx, "bill"))
-		p.redriveAll(chronos.Query{Job: "bill", NeverRan: true, Group: "customer/bob"})
-		p.want(time.Hour, "bill")
-		p.wantFindings("dropped")
 		p.must(unsubscribe(p.ctx, p.bill, "ada"))
+		p.must(p.Scheduler().Resume(p.ctx, "bill"))
 		p.want(time.Hour, "bill")
 		p.wantFindings()
 	})

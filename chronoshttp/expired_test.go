@@ -84,7 +84,7 @@ func TestOwedWorkNeverExpires(t *testing.T) {
 		equal(t, "other bills", counts("job=bill&expired=false"), [2]int{1, 2})
 		equal(t, "expired polls", counts("job=poll&expired=true"), [2]int{1, 2})
 		equal(t, "other polls", counts("job=poll&expired=false"), [2]int{0, 0})
-		equal(t, "due times that run", r.changed("/executions:redrive?status=skipped&never_ran=true&expired=false"), 2)
+		equal(t, "due times that run", r.changed("/executions:redrive?never_ran=true&expired=false"), 2)
 	})
 }
 

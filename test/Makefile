@@ -235,7 +235,7 @@ field: # how the findings judge healthy services and incidents that are modeled 
 	$(GO) test ./findings/field -tags campaign -count=1 -timeout 1h -v
 
 BILLS ?= 1000000
-pause-cost: # a pause across one due time of BILLS customers and its repair, beside their ordinary run
+pause-cost: # a pause across one due time of BILLS customers and its end, beside their ordinary run
 	$(GO) test ./billing -tags campaign -count=1 -timeout 2h -v -run TestCostOfAPause -customers $(BILLS)
 
 ## Upgrades

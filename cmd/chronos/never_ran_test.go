@@ -150,6 +150,7 @@ func TestResumeOfAFollower(t *testing.T) {
 }
 
 func TestResumeAfterHoldNamesWhatItHasSkipped(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		for n := range 5 {
 			r.MustPut(chronos.Job{ID: fmt.Sprint("bill-", n), Schedule: eachMinute.Schedule, Misfire: chronos.MisfireAll})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // printedRepair matches a command that changes something, up to the end of its line or alternative.
@@ -129,6 +130,9 @@ func TestAdviceAfterAPause(t *testing.T) {
 		"holiday has expired": {pause: 2 * time.Hour, group: "ann", says: []string{"!chronos redrive"}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if row.job.Misfire == chronos.MisfireAll {
+				rig.StoreOldFormat(t, 9) // whose pauses skip bills
+			}
 			daily := chronos.Cron("30 0 * * *")
 			target := "codes --group " + row.group
 			if row.group == "" {

@@ -68,7 +68,13 @@ func TestChangeOfPlanDuringAPause(t *testing.T) {
 		s.schedule(dailyFromNow(), "")
 		pass(day + time.Hour)
 		s.Must(s.Resume(s.Ctx, "job"))
-		s.wantRedriven(neverRan, 3)
+		pass(time.Second)
+		if s.group == "" { // the edit has found the job overdue
+			s.wantRedriven(neverRan, 2)
+			s.wantRuns("02:30, 02:00, 02:30")
+			return
+		}
+		s.wantRedriven(neverRan, 1) // the start of the plan
 		s.wantRuns("02:00, 02:30, 02:30")
 	})
 }

@@ -15,11 +15,11 @@ import (
 
 var customersInCrowd = flag.Int("customers", 10_000, "how many customers TestCostOfAPause bills")
 
-// The redrive must reach each customer. The times depend on the machine, so the test only prints them.
+// The resume must reach each customer. The times depend on the machine, so the test only prints them.
 func TestCostOfAPause(t *testing.T) {
 	ordinary := billCrowd(t, false)
 	repaired := billCrowd(t, true)
-	t.Logf("ordinary run: %.1f s; pause and repair: %.1f s; ratio: %.2f", ordinary.Seconds(), repaired.Seconds(), repaired.Seconds()/ordinary.Seconds())
+	t.Logf("ordinary run: %.1f s; pause and resume: %.1f s; ratio: %.2f", ordinary.Seconds(), repaired.Seconds(), repaired.Seconds()/ordinary.Seconds())
 }
 
 // billCrowd returns the real time from a due time of all customers to the last of their bills.
@@ -59,16 +59,11 @@ func billCrowd(t *testing.T, isPaused bool) time.Duration {
 	time.Sleep(time.Until(due) + time.Millisecond)
 
 	if isPaused {
-		for !s.Status().NextDue.After(due) { // the skips are being recorded
+		for !s.Status().NextDue.After(due) { // the runs are being created
 			time.Sleep(10 * time.Millisecond)
 		}
 		check(s.Resume(ctx, "job"))
 		t.Logf("resumed after %.1f s", time.Since(due).Seconds())
-		n, err := s.RedriveAll(ctx, neverRan)
-		if err != nil || n != *customersInCrowd {
-			t.Fatalf("RedriveAll = %d, %v", n, err)
-		}
-		t.Logf("redriven after %.1f s", time.Since(due).Seconds())
 	}
 	for bills.Load() < int64(*customersInCrowd) {
 		time.Sleep(10 * time.Millisecond)

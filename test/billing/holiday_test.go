@@ -18,6 +18,7 @@ func (s shop) restUntil(actor, clock string) {
 }
 
 func TestHolidayIsNotOwedWhoeverAsks(t *testing.T) {
+	letPausesSkip(t)
 	for _, actor := range []string{"", "account page", "chronos"} { // the last is also the actor of a pause after a failure
 		inShop(t, billing, rig.Succeed, func(s shop) {
 			s.of("ada").schedule(hourly, "")

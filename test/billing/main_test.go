@@ -78,6 +78,9 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
+// letPausesSkip gives a test format 9, in which a pause is the quickest way to get records of owed work.
+func letPausesSkip(t *testing.T) { rig.StoreOldFormat(t, 9) }
+
 // pauseUntil pauses the job, and resumes it at a time as in rig.At.
 func (s shop) pauseUntil(clock string) {
 	s.Must(s.Pause(s.Ctx, "job", ""))

@@ -17,6 +17,7 @@ import (
 var billing = chronos.Job{Misfire: chronos.MisfireAll}
 
 func TestRedriveRunsARangeOnce(t *testing.T) {
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "box")
 		s.pauseUntil("03:30:00")
@@ -36,6 +37,7 @@ func TestRedriveRunsARangeOnce(t *testing.T) {
 }
 
 func TestRedriveAllTakesAPartOfARange(t *testing.T) {
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("07:30:00")
@@ -57,6 +59,7 @@ func TestRedriveAllTakesAPartOfARange(t *testing.T) {
 }
 
 func TestConcurrentRepairsOfALongRange(t *testing.T) {
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Fail, func(s shop) {
 		s.schedule(chronos.Every(time.Second).Until(rig.At("00:05:00")), "")
 		s.pauseUntil("00:06:00")
@@ -74,6 +77,7 @@ func TestConcurrentRepairsOfALongRange(t *testing.T) {
 }
 
 func TestRangesOutliveTheirSchedule(t *testing.T) {
+	letPausesSkip(t)
 	job := chronos.Job{Misfire: chronos.MisfireAll, Retention: chronos.Retention{Age: time.Hour, Count: 1, Versions: 1}}
 	forJobAndGroup(t, job, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
@@ -145,6 +149,7 @@ func TestOverlapOwesADueTimeButNoTrigger(t *testing.T) {
 }
 
 func TestDateIsOwedAfterRemoveAfter(t *testing.T) {
+	letPausesSkip(t)
 	job := chronos.Job{Schedule: chronos.At(rig.At("01:00:00")), RemoveAfter: true, Payload: []byte("once"), Retention: chronos.Retention{Age: time.Hour}}
 	inShop(t, job, rig.Succeed, func(s shop) {
 		s.pauseUntil("01:30:00")
@@ -158,6 +163,7 @@ func TestDateIsOwedAfterRemoveAfter(t *testing.T) {
 }
 
 func TestSettledWorkExpires(t *testing.T) {
+	letPausesSkip(t)
 	for name, settle := range map[string]func(shop){
 		"dismissed":   func(s shop) { s.must(s.DismissAll(s.Ctx, neverRan)) },
 		"unscheduled": func(s shop) { s.Must(s.Unschedule(s.Ctx, "job", "ada")) },
@@ -187,6 +193,7 @@ func TestUnreadDebtIsBounded(t *testing.T) {
 }
 
 func TestBackfilledDueTimesDoNotRunAgain(t *testing.T) {
+	letPausesSkip(t)
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("03:30:00")
@@ -198,6 +205,7 @@ func TestBackfilledDueTimesDoNotRunAgain(t *testing.T) {
 }
 
 func TestSkipRunIsNotOwed(t *testing.T) {
+	letPausesSkip(t)
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.Must(s.SkipRun(s.Ctx, "job", rig.At("01:00:00")))
@@ -214,6 +222,7 @@ func TestSkipRunIsNotOwed(t *testing.T) {
 
 // Only the due times within the pause of the group are excused, whenever the planner gets to them.
 func TestHolidayInsideAPauseOfTheJob(t *testing.T) {
+	letPausesSkip(t)
 	for _, isDown := range []bool{false, true} {
 		inShop(t, billing, rig.Succeed, func(s shop) {
 			s.of("ada").schedule(hourly, "")
@@ -240,6 +249,7 @@ func TestHolidayInsideAPauseOfTheJob(t *testing.T) {
 }
 
 func TestCustomerWhoHasLeft(t *testing.T) {
+	letPausesSkip(t)
 	for _, returns := range []bool{false, true} {
 		inShop(t, billing, failFirst, func(s shop) {
 			s.of("ada").schedule(hourly, "box")
@@ -267,6 +277,7 @@ func TestCustomerWhoHasLeft(t *testing.T) {
 // The schedule of a customer who has left can outlast its job, beside a failed run. A new job with that ID owes
 // nothing for it.
 func TestCustomerReturnsToANewJob(t *testing.T) {
+	letPausesSkip(t)
 	inShop(t, billing, failFirst, func(s shop) {
 		s.of("ada").schedule(hourly, "box")
 		s.AdvanceTo("01:30:00")
@@ -287,6 +298,7 @@ func TestCustomerReturnsToANewJob(t *testing.T) {
 }
 
 func TestPausedFollowerGetsItsResults(t *testing.T) {
+	letPausesSkip(t)
 	const results = 260 // more than one record takes
 	for each, runs := range map[bool]int{true: results, false: 2} {
 		var got, want []string
@@ -319,6 +331,7 @@ func TestPausedFollowerGetsItsResults(t *testing.T) {
 }
 
 func TestRestoreWithHoldLosesNoBill(t *testing.T) {
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "box")
 		s.pauseUntil("02:30:00")
@@ -354,6 +367,7 @@ func TestMoveDuringAPauseBillsOnce(t *testing.T) {
 }
 
 func TestNothingIsOwedAfterTheEndOfASubscription(t *testing.T) {
+	letPausesSkip(t)
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.of("ada").schedule(hourly, "")
 		s.pauseUntil("03:30:00")
@@ -378,6 +392,7 @@ func TestHolidayReplacesAPauseBySupport(t *testing.T) {
 }
 
 func TestManySmallBackfillsSettleARange(t *testing.T) {
+	letPausesSkip(t)
 	inShop(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("23:10:00")
@@ -421,6 +436,7 @@ func TestBillsSkippedInFormat7(t *testing.T) {
 
 func TestBackfillSettlesOneDueTime(t *testing.T) {
 	t.Parallel()
+	letPausesSkip(t)
 	failsOnSchedule := func(_ context.Context, x chronos.Execution) error {
 		if x.Origin == chronos.OriginSchedule {
 			return rig.ErrBoom
@@ -445,6 +461,7 @@ func TestBackfillSettlesOneDueTime(t *testing.T) {
 
 func TestFindingCountsTheOpenPartOfARange(t *testing.T) {
 	t.Parallel()
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("05:30:00")
@@ -460,6 +477,7 @@ func TestFindingCountsTheOpenPartOfARange(t *testing.T) {
 }
 
 func TestDismissalDoesNotCoverTheNextPause(t *testing.T) {
+	letPausesSkip(t)
 	forJobAndGroup(t, billing, rig.Succeed, func(s shop) {
 		s.schedule(hourly, "")
 		s.pauseUntil("02:30:00")

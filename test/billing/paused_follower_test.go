@@ -23,6 +23,7 @@ const (
 // withPausedFollower runs a test in which the job is paused, and follows each result of the job "source".
 func withPausedFollower(t *testing.T, ofAll, ofJob chronos.Retention, test func(s shop)) {
 	t.Helper()
+	letPausesSkip(t)
 	rig.InMemory(t, chronos.Options{Node: "a", Retention: ofAll}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{ID: "source", Handler: "echo"})
 		r.MustPut(chronos.Job{Follow: chronos.Follow{Job: "source", Each: true}, Retention: ofJob})

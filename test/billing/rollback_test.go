@@ -116,8 +116,8 @@ func TestRollbackKeepsPauses(t *testing.T) {
 		p.MustTrigger("job", chronos.TriggerRequest{})
 		p.wantSuccesses(0)
 		p.AdvanceTo("04:30:00")
-		p.wantSuccesses(1)
-		p.wantRedriven(neverRan, 4)
+		p.wantSuccesses(2) // with the due time after the return
+		p.wantRedriven(neverRan, 3)
 		p.Must(p.ResumeGroup(p.Ctx, "job", "ada"))
 		p.wantSuccesses(6)
 	})
@@ -380,8 +380,7 @@ func TestRollbackKeepsTheResultsOfAPausedFollower(t *testing.T) {
 		pass(time.Minute)
 		p.rollBack(5 * time.Minute)
 		p.Must(p.Resume(p.Ctx, "job"))
-		p.wantOwed("1 result during a pause,")
-		p.wantRedriven(neverRan, 1)
 		p.wantSuccesses(1)
+		p.wantOwed("")
 	})
 }

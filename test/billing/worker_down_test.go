@@ -162,8 +162,9 @@ func TestPoliciesApplyAfterTheOutageOfAWorker(t *testing.T) {
 		"all":                  {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireAll}, "", 3, 0},
 		"none":                 {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireSkip}, "", 0, 0},
 		"a date":               {chronos.Job{Schedule: chronos.At(rig.At("00:13:00"))}, "", 1, 0},
-		"a pause that ends":    {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireAll}, "pause", 2, 0},
-		"a pause for failures": {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireAll, PauseOnFailure: true}, "fail", 0, 1},
+		"a pause that ends":    {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireAll}, "pause", 3, 0},
+		"a pause for failures": {chronos.Job{Schedule: lateMinutes, Misfire: chronos.MisfireAll, PauseOnFailure: true}, "fail", 3, 0},
+		"a pause that skips":   {chronos.Job{Schedule: lateMinutes, PauseOnFailure: true}, "fail", 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inTiers(t, c.job, func(s *tieredService) {

@@ -94,10 +94,7 @@ func (p *postOffice) crash() {
 
 func (p *postOffice) pause() { p.must(p.Scheduler().Pause(p.ctx, afterMail, "")) }
 
-func (p *postOffice) resumeAndMakeUp() {
-	p.must(p.Scheduler().Resume(p.ctx, afterMail))
-	p.must(errOf(p.Scheduler().RedriveAll(p.ctx, chronos.Query{Job: afterMail, NeverRan: true})))
-}
+func (p *postOffice) resume() { p.must(p.Scheduler().Resume(p.ctx, afterMail)) }
 
 func (p *postOffice) wantStatuses(want ...string) {
 	p.t.Helper()
@@ -153,9 +150,9 @@ func TestAfterFailureLeavesOutWhatIsOver(t *testing.T) {
 		p.must(errOf(p.Scheduler().Redrive(p.ctx, p.send("twice", "bad"))))
 		p.want(time.Second)
 		p.must(errOf(p.Scheduler().Erase(p.ctx, "erased")))
-		p.resumeAndMakeUp()
+		p.resume()
 		p.want(time.Second, "twice bad: failed, boom")
-		p.wantStatuses("succeeded", "succeeded", "succeeded", "succeeded")
+		p.wantStatuses("succeeded", "succeeded", "succeeded")
 	})
 }
 
@@ -171,7 +168,7 @@ func TestAfterFailureGetsThePayloadOfASchedule(t *testing.T) {
 			if left := len(p.Executions("mail")); (left < 60) != (count == 1) {
 				p.t.Fatalf("a Count of %d leaves %d runs", count, left)
 			}
-			p.resumeAndMakeUp()
+			p.resume()
 			want := slices.Repeat([]string{" common: failed, boom", "a own: failed, boom", "b common: failed, boom"}, 20)
 			p.want(time.Second, slices.Sorted(slices.Values(want))...)
 		})

@@ -171,7 +171,7 @@ func TestFollowPaused(t *testing.T) {
 		r.AdvanceTo("00:03:30")
 		r.Must(r.Resume(r.Ctx, "job"))
 		r.AdvanceTo("00:04:30")
-		r.WantLedger("follow 00:01:00 skipped(paused)", "follow 00:04:00 succeeded")
+		r.WantLedger("follow 00:01:00 succeeded", "follow 00:04:00 succeeded")
 		if x := r.Ledger("job")[0]; x.Parents != 3 {
 			t.Errorf("%d ends during the pause", x.Parents)
 		}

@@ -220,7 +220,7 @@ var relapseScenes = map[string]func(scene){
 }
 
 var leftOutScenes = map[string]func(scene){
-	"left out: during a pause, and after it": func(s scene) {
+	"left out: nothing during a pause, or after it": func(s scene) {
 		s.define(rig.Succeed, chronos.Job{Misfire: chronos.MisfireAll})
 		subscribe(s.Service, 1, everyHour)
 		s.Must(s.Pause(s.Ctx, "job", ""))
@@ -228,7 +228,7 @@ var leftOutScenes = map[string]func(scene){
 		s.Must(s.Resume(s.Ctx, "job"))
 		s.look(hour)
 	},
-	"left out: results for a follower": func(s scene) {
+	"left out: no result for a paused follower": func(s scene) {
 		s.define(rig.Succeed, chronos.Job{ID: "import", Schedule: everyHour}, chronos.Job{Follow: chronos.Follow{Job: "import", Each: true}})
 		s.Must(s.Pause(s.Ctx, "job", ""))
 		s.look(3 * hour)
@@ -268,7 +268,7 @@ var leftOutScenes = map[string]func(scene){
 		s.look(minute)
 	},
 	"left out: before a backup": func(s scene) {
-		s.define(rig.Succeed, chronos.Job{Schedule: atOne, Misfire: chronos.MisfireAll})
+		s.define(rig.Succeed, chronos.Job{Schedule: atOne, Misfire: chronos.MisfireAll, StartDeadline: minute})
 		s.Must(s.PauseWith(s.Ctx, "job", chronos.PauseOptions{Until: rig.At("01:30:00")}))
 		s.Pass(2 * hour)
 		s.restoreAfter(minute, rig.Succeed)

@@ -59,6 +59,7 @@ func (r customers) wantEnded() {
 }
 
 func TestEndGroupLeavesHistoryAndKeys(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withCustomers(t, billing, declineCard, func(r customers) {
 		r.runIntoDebt()
 		other := r.MustTrigger("job", chronos.TriggerRequest{Group: "a/b", At: rig.At("01:00:00")})

@@ -243,7 +243,7 @@ func TestPauseEndsAtItsTime(t *testing.T) {
 	}{
 		{name: "on time", schedule: chronos.Cron("0 * * * *"), want: []string{"01:00:00 skipped(paused)", "02:00:00 succeeded", "03:00:00 succeeded"}},
 		{name: "down", schedule: chronos.Cron("0 * * * *"), down: true, want: []string{"01:00:00 skipped(paused)", "02:00:00 missed(catch_up)", "03:00:00 succeeded"}},
-		{name: "down, all", schedule: chronos.Cron("0 * * * *"), misfire: chronos.MisfireAll, down: true, want: []string{"01:00:00 skipped(paused)", "02:00:00 succeeded", "03:00:00 succeeded"}},
+		{name: "down, all", schedule: chronos.Cron("0 * * * *"), misfire: chronos.MisfireAll, down: true, want: []string{"01:00:00 succeeded", "02:00:00 succeeded", "03:00:00 succeeded"}},
 		{name: "down, once", schedule: chronos.At(rig.At("03:00:00")), down: true, want: []string{"03:00:00 succeeded"}},
 		{name: "down, fixed delay", schedule: chronos.After(time.Hour), down: true, want: []string{"01:00:00 skipped(paused)", "03:00:00 succeeded"}},
 		{name: "fixed delay until the end", schedule: chronos.After(2 * time.Hour), want: []string{"02:00:00 succeeded"}},

@@ -141,7 +141,7 @@ func TestPauseOverAOneShot(t *testing.T) {
 		r.AdvanceTo("00:20:00")
 		r.Must(r.Resume(r.Ctx, "job"))
 		r.AdvanceTo("00:30:00")
-		r.WantLedger("00:10:00 skipped(paused)")
+		r.WantLedger("00:10:00 succeeded")
 		if st := r.MustGet("job").State; !st.Exhausted {
 			t.Errorf("state %+v", st)
 		}

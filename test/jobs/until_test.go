@@ -106,6 +106,7 @@ func (r subscriber) missBills() {
 }
 
 func TestUntilEndsLaterRepairs(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withSubscribers(t, func(r subscriber) {
 		r.missBills()
 		r.endAt("00:00:59")
@@ -114,6 +115,7 @@ func TestUntilEndsLaterRepairs(t *testing.T) {
 }
 
 func TestUntilDividesRange(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withSubscribers(t, func(r subscriber) {
 		r.missBills()
 		r.endAt("00:02:30")
@@ -137,6 +139,7 @@ func TestRedriveByIDOutlastsOnlyEarlierUntil(t *testing.T) {
 }
 
 func TestMistypedUntilLosesNothing(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withSubscribers(t, func(r subscriber) {
 		r.missBills()
 		r.endAt("00:00:59")
@@ -148,6 +151,7 @@ func TestMistypedUntilLosesNothing(t *testing.T) {
 }
 
 func TestCustomerReturnsAfterUntil(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withSubscriber(t, "a", func(r subscriber) {
 		r.missBills()
 		r.endAt("00:00:58")
@@ -164,6 +168,7 @@ func TestCustomerReturnsAfterUntil(t *testing.T) {
 
 // Each return comes before the next due time of the old plan.
 func TestOnlyAScheduleWithoutAGapTakesAnEndBack(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	started := chronos.Every(time.Minute).StartingAt(rig.At("00:01:00"))
 	for name, c := range map[string]struct {
 		edits []chronos.Schedule
@@ -265,6 +270,7 @@ func TestLateCorrectionToAnotherPastEnd(t *testing.T) {
 }
 
 func TestCustomerOwesWhatAPauseSkipsAfterTheReturn(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	withSubscriber(t, "a", func(r subscriber) {
 		r.AdvanceTo("00:00:30")
 		r.Must(r.Pause(r.Ctx, "job", ""))
@@ -345,6 +351,7 @@ func afterSelection(ctx context.Context, fn func()) context.Context {
 
 // A bulk repair selects first, and commits in batches. The customer leaves in between.
 func TestRepairUnderWaySparesWhoLeaves(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	leaveByUntil := func(r subscriber) { r.endAt("00:00:59") }
 	leaveByEndGroup := func(r subscriber) { r.Must(r.EndGroup(r.Ctx, "job", "a")) }
 	for name, c := range map[string]struct {

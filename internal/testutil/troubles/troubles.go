@@ -435,10 +435,10 @@ var All = []Trouble{
 		Repair: (*Service).Fix,
 	},
 	{
-		Name: "a pause has skipped the bills of customers",
+		Name: "the bills of customers have missed their deadline in a pause",
 		Code: "dropped", Urgency: Yellow, Job: "bill",
 		Cause: func(s *Service) {
-			s.define(chronos.Job{ID: "bill", Misfire: chronos.MisfireAll}, rig.Succeed)
+			s.define(chronos.Job{ID: "bill", Misfire: chronos.MisfireAll, StartDeadline: time.Minute}, rig.Succeed)
 			s.subscribe("bill", 3, weekly)
 			s.Must(s.PauseWith(s.Ctx, "bill", chronos.PauseOptions{Until: rig.At("01:15:00")}))
 			s.Pass(30 * time.Hour)
@@ -622,7 +622,7 @@ var All = []Trouble{
 
 // BillsAndBounces gives a service fifty bills that never ran, and four bounced mails among 200.
 func BillsAndBounces(s *Service) {
-	s.define(chronos.Job{ID: "bill", Misfire: chronos.MisfireAll}, rig.Succeed)
+	s.define(chronos.Job{ID: "bill", Misfire: chronos.MisfireAll, StartDeadline: time.Minute}, rig.Succeed)
 	s.subscribe("bill", 50, weekly)
 	s.Must(s.PauseWith(s.Ctx, "bill", chronos.PauseOptions{Until: rig.At("01:15:00")}))
 	s.define(chronos.Job{ID: "mail", Parallel: 4}, s.whileBroken(refuse))

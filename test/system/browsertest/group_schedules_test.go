@@ -83,6 +83,7 @@ func TestHelpACustomer(t *testing.T) {
 
 func TestCustomerPaysAndLeaves(t *testing.T) {
 	b := newBrowser(t)
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	st := newStage(t)
 	play := st.start(t)
 	play(func(s *troubles.Service) {

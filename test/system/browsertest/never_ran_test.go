@@ -13,6 +13,7 @@ import (
 
 func TestRunWhatAPauseHasSkipped(t *testing.T) {
 	b := newBrowser(t)
+	rig.StoreOldFormat(t, 9) // whose pauses skip bills
 	st := newStage(t)
 	play := st.start(t)
 	play(func(s *troubles.Service) {
