@@ -2,6 +2,7 @@ package billing
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -234,4 +235,17 @@ func TestSimulateKeepsOwedDueTimes(t *testing.T) {
 		}
 		rig.WantSame(s.T, "starts", got, want)
 	})
+}
+
+func TestSimulateLetsResultsWait(t *testing.T) {
+	t.Parallel()
+	until := rig.At("02:30:00")
+	got, err := chronos.Simulate([]chronos.Job{
+		{ID: "source", Schedule: hourly},
+		{ID: "job", Follow: chronos.Follow{Job: "source"}, State: chronos.JobState{Paused: true, PausedUntil: until}},
+	}, rig.At("00:30:00"), until)
+	follows := slices.DeleteFunc(got.Fires, func(f chronos.SimulatedFire) bool { return f.Job != "job" })
+	if err != nil || len(follows) != 1 || !follows[0].Start.Equal(until) {
+		t.Errorf("the follower has %+v, %v", follows, err)
+	}
 }

@@ -42,14 +42,14 @@ func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth 
 	for _, link := range j.followers {
 		follower := s.jobs[link.Follower]
 		wanted := link.Any || !canceled // Any: also follow canceled executions
-		if wanted && !follower.isPausedAt(end) && !end.After(s.to) && depth <= store.DepthMax {
+		if wanted && !follower.staysPaused() && !end.After(s.to) && depth <= store.DepthMax {
 			s.parentEnds.Push(parentEnd{end, follower, link.Each, depth})
 		}
 	}
 }
 
 // follow simulates the execution of a job (the follower) that the end of its parent job triggers.
-// It is never skipped for overlap: it waits while the follower is busy. Unless runForEach is set,
+// It is never skipped for overlap: it waits while the follower is busy or paused. Unless runForEach is set,
 // all ends during that wait share one execution.
 func (s *simulation) follow(trigger parentEnd) {
 	j := trigger.follower
@@ -68,7 +68,11 @@ func (s *simulation) follow(trigger parentEnd) {
 		policy = j.Overlap
 	}
 	fire := Fire{Job: j.ID, Due: trigger.at.UTC()}
-	j.decideStart(&fire, policy, trigger.at, trigger.at, s.limits, trigger.runForEach)
+	earliest := trigger.at
+	if j.isPausedAt(earliest) {
+		earliest = j.PausedUntil
+	}
+	j.decideStart(&fire, policy, trigger.at, earliest, s.limits, trigger.runForEach)
 	if !trigger.runForEach {
 		j.sharedRunStart = fire.Start
 	}
