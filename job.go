@@ -344,8 +344,7 @@ type Retry struct {
 // Count does not apply to items with a Key, nor to unsuccessful ones with their own payload or a
 // Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its item for 15 minutes.
 // A run that no later one makes up for, as under MisfireAll, stays for Age if it has failed. If it never ran, it stays
-// until it is redriven or dismissed, except for the results that a paused job with [Follow] keeps. The manual has a
-// [table of what is kept].
+// until it is redriven or dismissed. The manual has a [table of what is kept].
 //
 // If neither the job nor Options.Retention sets Age or Count, old successes go earlier when [the disk needs their room]:
 // first their outputs and logs, then their records. Their keys still last for the whole Age.
