@@ -85,7 +85,6 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	}
 	if misfire == store.Misfire_MISFIRE_ALL {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
-		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
 		def.QueueLateRuns = j.Overlap == ""
 	}
 	if j.Webhook != nil {
@@ -112,10 +111,17 @@ func (j *Job) definitionReplacing(old *store.Definition) (*store.Definition, err
 	return def, j.Webhook.checkKeptSecrets(def.Webhook, old.GetWebhook())
 }
 
+// usualAttempts is Retry.MaxAttempts for a job that asks for retries, and gives no number.
+const usualAttempts = 20
+
 // record converts the policy to its stored form, with all defaults filled in.
 func (r Retry) record() *store.Retry {
+	attempts := 1
+	if hasDelay := r.Initial != 0 || r.Multiplier != 0 || r.Max != 0; hasDelay {
+		attempts = usualAttempts
+	}
 	return &store.Retry{
-		MaxAttempts: int32(cmp.Or(r.MaxAttempts, 1)), Initial: int64(cmp.Or(r.Initial, time.Second)),
+		MaxAttempts: int32(cmp.Or(r.MaxAttempts, attempts)), Initial: int64(cmp.Or(r.Initial, time.Second)),
 		Multiplier: cmp.Or(r.Multiplier, 2), Max: int64(cmp.Or(r.Max, max(r.Initial, time.Hour))),
 		MaxElapsed: int64(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int32(r.MaxLost),
 	}
