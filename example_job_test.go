@@ -501,7 +501,7 @@ func jobsWithPolicies() []chronos.Job {
 	backup := chronos.Job{ID: "backup", Schedule: chronos.Every(time.Hour), Overlap: chronos.OverlapBufferOne}
 	report := chronos.Job{
 		ID: "report", Schedule: chronos.Cron("0 6 * * *"),
-		Misfire: chronos.MisfireAll, CatchUpWindow: 30 * 24 * time.Hour, // each day gets its report, even 30 days late
+		Misfire: chronos.MisfireAll, // each day gets its report, however late
 	}
 	database := chronos.Concurrency{Key: "database", Limit: 4} // four at once, of both jobs together
 	exports := chronos.Job{ID: "export", Parallel: 4, Concurrency: database}

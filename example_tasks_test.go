@@ -119,7 +119,7 @@ func Example_mailQueue() {
 func defineBill(s *chronos.Scheduler, chargeOnce func(ctx context.Context, customer, month string) error) *chronos.TypedJob[string] {
 	bill := chronos.Define(s, chronos.Job{
 		ID: "bill", Parallel: 20, Timeout: 5 * time.Minute, Retry: chronos.Retry{MaxAttempts: 50},
-		Misfire: chronos.MisfireAll, CatchUpWindow: 365 * 24 * time.Hour, Overlap: chronos.OverlapQueue,
+		Misfire: chronos.MisfireAll, Overlap: chronos.OverlapQueue,
 		Retention: chronos.Retention{Age: 365 * 24 * time.Hour},
 	}, func(ctx context.Context, x chronos.Execution, customer string) error {
 		return chargeOnce(ctx, customer, x.Due.Format("2006-01")) // not time.Now, because a bill can be late

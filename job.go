@@ -69,9 +69,9 @@ type Job struct {
 	// CatchUpMax is how many missed due times MisfireAll runs late. Default 100, at most
 	// 10,000.
 	CatchUpMax int
-	// CatchUpWindow is the age above which missed due times are not run late. Default: no
-	// limit, but 24 hours for MisfireAll. Like Misfire, it does not apply to a schedule of At or After, or to a
-	// delayed item. These run however late they are, unless the job has StartDeadline or Expires.
+	// CatchUpWindow is the age above which missed due times are not run late. Default: no limit. Like Misfire, it does
+	// not apply to a schedule of At or After, or to a delayed item. These run however late they are, unless the job has
+	// StartDeadline or Expires.
 	CatchUpWindow time.Duration
 	// StartDeadline is how long after its due time and jitter the first attempt of an execution may start. An execution
 	// that cannot start by then is missed. Backfill ignores the limit. Default: no limit.
@@ -308,22 +308,23 @@ type Concurrency struct {
 	RatePerGroup int
 }
 
-// Retry says how failed attempts are repeated. Set MaxAttempts; the delays then double from a second to an hour. The
-// delay before attempt n+1 is Initial × Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter).
-// After a Sleep, MaxAttempts and MaxElapsed count from the start again.
+// Retry says how failed attempts are repeated. Set MaxAttempts or a delay. By default, the delays double from a second to an
+// hour. The delay before attempt n+1 is Initial × Multiplier^(n-1), at most Max. Chronos waits a random part of it (full
+// jitter). After a Sleep, MaxAttempts and MaxElapsed count from the start again.
 //
 // MaxElapsed counts from the start of the first attempt that fails or postpones, so a crash or a stop ends no work that
 // has not failed. From then on it also applies after a crash, and whatever an attempt waits for. If it passes meanwhile,
 // the execution ends as failed, timed out or lost, with ReasonDeadline. The duration of an attempt that a stop interrupts
 // does not count, and neither does a wait while the job is paused.
 type Retry struct {
-	MaxAttempts int           // including the first; default 1: no retry. At most 10,000
+	// MaxAttempts includes the first attempt, so 1 means no retry. Default: 20 if Initial, Multiplier or Max is set, and
+	// otherwise 1. At most 10,000.
+	MaxAttempts int
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
 	// MaxElapsed allows no attempt later than this after the first failed or postponed one began. It only cuts retries
-	// short: without MaxAttempts, a failure is not retried. To retry for a time, also set a high MaxAttempts.
-	// Default: no limit.
+	// short, so to retry for a time, also set a high MaxAttempts. Default: no limit.
 	MaxElapsed time.Duration
 	NoJitter   bool // wait the whole delay
 	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were

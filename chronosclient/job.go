@@ -63,12 +63,12 @@ type JobState struct {
 
 // Retry says how failed attempts are repeated.
 type Retry struct {
-	MaxAttempts int           // counting the first; default 1: no retry
+	MaxAttempts int           // counting the first; default 20 if Initial, Multiplier or Max is set, and otherwise 1
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	// MaxElapsed allows no attempt later than this after the first failed or postponed one began. Without MaxAttempts, a
-	// failure is still not retried. Default: no limit.
+	// MaxElapsed allows no attempt later than this after the first failed or postponed one began. It adds no attempts.
+	// Default: no limit.
 	MaxElapsed time.Duration
 	NoJitter   bool // wait the whole delay
 	MaxLost    int  // lost attempts after which the execution ends as lost; default: no limit

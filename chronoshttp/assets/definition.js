@@ -80,7 +80,7 @@ export const groups = {
   ],
   payload: [['payload', 'Payload', text, { lines: 3, mono: true, wide: true, hint: 'Everybody who may read sees it.' }]],
   failure: [
-    ['retry.max_attempts', 'Attempts', number, { placeholder: '1', hint: 'Including the first.' }],
+    ['retry.max_attempts', 'Attempts', number, { hint: 'Including the first. If empty: 20 with a delay, otherwise 1.' }],
     ['timeout', 'Timeout of an attempt', duration, { hint: 'Such as 90s, 5m or 1h30m.' }],
     ['retry.initial', 'First delay before a retry', duration, { placeholder: '1s' }],
     ['retry.max', 'Longest delay', duration, { placeholder: '1h' }],
@@ -96,7 +96,7 @@ export const groups = {
     ['delivery', 'If its process dies', choice([['at_least_once', 'Repeat the attempt'], ['at_most_once', 'Do not repeat it']])],
     ['expires', 'Expires after', duration, { placeholder: 'never', hint: 'No attempt starts later than this after its due time, not even a retry.' }],
     ['start_deadline', 'Give up if it cannot start within', duration, { placeholder: 'no limit' }],
-    ['catch_up_window', 'Make up missed due times of the last', duration],
+    ['catch_up_window', 'Make up missed due times of the last', duration, { placeholder: 'no limit' }],
     ['priority', 'Priority', number, { placeholder: '0', hint: 'From -100 to 100. Higher starts first.' }],
     ['max_runs', 'End the schedule after runs', number, { placeholder: 'never' }],
     ['concurrency.key', 'Concurrency key', word, { mono: true, hint: 'Jobs with the same key share the limits.' }],

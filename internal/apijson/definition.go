@@ -28,7 +28,7 @@ type Definition struct {
 	BufferMax      int               `json:"buffer_max,omitempty" doc:"how many executions may wait for their turn; default and maximum 1000"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"which due times to run late that were missed while no scheduler ran; default latest"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"how many due times misfire all runs late; default 100"`
-	CatchUpWindow  Duration          `json:"catch_up_window,omitzero" doc:"due times that were missed longer ago than this are not run late; default: no limit, but 24 hours with misfire all. It does not apply to @at and @after schedules, which run however late"`
+	CatchUpWindow  Duration          `json:"catch_up_window,omitzero" doc:"due times that were missed longer ago than this are not run late; default: no limit. It does not apply to @at and @after schedules, which run however late"`
 	StartDeadline  Duration          `json:"start_deadline,omitzero" doc:"an execution that cannot start within this time is missed; default: no limit"`
 	Expires        Duration          `json:"expires,omitzero" doc:"no attempt starts later than this after an item's at, or else its due time, unless it is redriven; default: no limit"`
 	Retry          *Retry            `json:"retry,omitempty" doc:"when to repeat a failed attempt; default: never"`
@@ -70,11 +70,11 @@ type Webhook struct {
 
 // Retry says when a failed attempt is repeated.
 type Retry struct {
-	MaxAttempts int      `json:"max_attempts,omitempty" doc:"counting the first; default 1"`
+	MaxAttempts int      `json:"max_attempts,omitempty" doc:"counting the first; default 20 if initial, multiplier or max is set, and otherwise 1"`
 	Initial     Duration `json:"initial,omitzero" doc:"default 1s"`
 	Multiplier  float64  `json:"multiplier,omitempty" doc:"default 2"`
 	Max         Duration `json:"max,omitzero" doc:"default 1h"`
-	MaxElapsed  Duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first failed or postponed one began; without max_attempts, a failure is still not retried"`
+	MaxElapsed  Duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first failed or postponed one began; it adds no attempts"`
 	NoJitter    bool     `json:"no_jitter,omitempty" doc:"take the whole delay, not a random share of it"`
 	MaxLost     int      `json:"max_lost,omitempty" doc:"lost attempts after which the execution ends as lost; default: no limit"`
 }
