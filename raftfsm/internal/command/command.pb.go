@@ -2886,13 +2886,14 @@ type Finish struct {
 	Started       int64                  `protobuf:"varint,14,opt,name=started,proto3" json:"started,omitempty"`
 	Ended         int64                  `protobuf:"varint,15,opt,name=ended,proto3" json:"ended,omitempty"`
 	Stuck         bool                   `protobuf:"varint,16,opt,name=stuck,proto3" json:"stuck,omitempty"`
-	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`                                        // what the attempt has logged; from feature level 4 on
-	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`                              // if it is newer than what was committed; from feature level 4 on
-	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"`                             // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
-	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`                                    // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
-	Sleep         bool                   `protobuf:"varint,21,opt,name=sleep,proto3" json:"sleep,omitempty"`                                   // with snooze: the execution sleeps until retry_at. From feature level 6 on
-	ShortHistory  bool                   `protobuf:"varint,30,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"` // the disk is full, so the execution keeps only its first attempt and this one. From feature level 7 on
-	StandbyFor    int64                  `protobuf:"varint,31,opt,name=standby_for,json=standbyFor,proto3" json:"standby_for,omitempty"`       // the node asks for enough attempts on standby to keep the job's slots busy this long. From feature level 7 on
+	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`                                           // what the attempt has logged; from feature level 4 on
+	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`                                 // if it is newer than what was committed; from feature level 4 on
+	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"`                                // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
+	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`                                       // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
+	Sleep         bool                   `protobuf:"varint,21,opt,name=sleep,proto3" json:"sleep,omitempty"`                                      // with snooze: the execution sleeps until retry_at. From feature level 6 on
+	ShortHistory  bool                   `protobuf:"varint,30,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"`    // the disk is full, so the execution keeps only its first attempt and this one. From feature level 7 on
+	StandbyFor    int64                  `protobuf:"varint,31,opt,name=standby_for,json=standbyFor,proto3" json:"standby_for,omitempty"`          // the node asks for enough attempts on standby to keep the job's slots busy this long. From feature level 7 on
+	ContinuedFrom string                 `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // execution key of the previous success that the handler has got; "0" = none, "" = it has not asked. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3086,6 +3087,13 @@ func (x *Finish) GetStandbyFor() int64 {
 		return x.StandbyFor
 	}
 	return 0
+}
+
+func (x *Finish) GetContinuedFrom() string {
+	if x != nil {
+		return x.ContinuedFrom
+	}
+	return ""
 }
 
 // HandBack answers for an attempt that its node will not finish, or was asked to requeue.
@@ -6342,7 +6350,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
 	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\x12*\n" +
-	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xa8\x05\n" +
+	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xd0\x05\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -6369,7 +6377,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05sleep\x18\x15 \x01(\bR\x05sleep\x12#\n" +
 	"\rshort_history\x18\x1e \x01(\bR\fshortHistory\x12\x1f\n" +
 	"\vstandby_for\x18\x1f \x01(\x03R\n" +
-	"standbyFor\"\xfd\x01\n" +
+	"standbyFor\x12&\n" +
+	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

@@ -146,6 +146,7 @@ func (e *encoder) finish(c *Finish) {
 	e.flag(21, c.Sleep)
 	e.flag(30, c.ShortHistory)
 	e.number(31, uint64(c.StandbyFor))
+	e.text(330, c.ContinuedFrom)
 	e.end(start)
 }
 

@@ -1916,6 +1916,7 @@ type Schedule struct {
 	NewestSuccesses    []string `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`             // execution keys of the successes that were due last: one for each node if the job runs on every node
 	LastRange          string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                               // execution key of the newest range record, which the next one may extend
 	PruneVersionsFrom  uint64   `protobuf:"varint,71,opt,name=prune_versions_from,json=pruneVersionsFrom,proto3" json:"prune_versions_from,omitempty"`    // versions before this one are needed: retention need not look at them
+	UngroupedSuccesses []string `protobuf:"bytes,330,rep,name=ungrouped_successes,json=ungroupedSuccesses,proto3" json:"ungrouped_successes,omitempty"`   // as newest_successes, without groups; empty until one has continued_from. From feature level 10 on
 	// Pauses and removals. From feature level 5 on.
 	PauseHoldsAll   bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`       // the pause lets no attempt start
 	SelfPause       uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                     // sequence number of the moment when the job paused itself; 0 = it has not
@@ -2264,6 +2265,13 @@ func (x *Schedule) GetPruneVersionsFrom() uint64 {
 		return x.PruneVersionsFrom
 	}
 	return 0
+}
+
+func (x *Schedule) GetUngroupedSuccesses() []string {
+	if x != nil {
+		return x.UngroupedSuccesses
+	}
+	return nil
 }
 
 func (x *Schedule) GetPauseHoldsAll() bool {
@@ -3223,6 +3231,7 @@ type Execution struct {
 	GaveUpTurn       bool     `protobuf:"varint,312,opt,name=gave_up_turn,json=gaveUpTurn,proto3" json:"gave_up_turn,omitempty"`                   // it has no group, sleeps or is held, and counts in active_grouped meanwhile
 	PausedBefore     int64    `protobuf:"varint,313,opt,name=paused_before,json=pausedBefore,proto3" json:"paused_before,omitempty"`               // how long its job had been paused in all when first_start was last set or moved
 	Redriven         Redriven `protobuf:"varint,314,opt,name=redriven,proto3,enum=chronos.store.v1.Redriven" json:"redriven,omitempty"`
+	ContinuedFrom    string   `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // as in Finish; cleared when a newer success of its group takes its place
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4074,6 +4083,13 @@ func (x *Execution) GetRedriven() Redriven {
 		return x.Redriven
 	}
 	return Redriven_REDRIVEN_NONE
+}
+
+func (x *Execution) GetContinuedFrom() string {
+	if x != nil {
+		return x.ContinuedFrom
+	}
+	return ""
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -5240,7 +5256,7 @@ func (x *Step) GetError() *StepError {
 	return nil
 }
 
-// StepError is the permanent error of a step.
+// StepError is the error of a step that is permanent, or that a sleep has made final.
 type StepError struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
@@ -5248,7 +5264,8 @@ type StepError struct {
 	Values        []*ErrorValue          `protobuf:"bytes,3,rep,name=values,proto3" json:"values,omitempty"`                      // the errors in it, for errors.As
 	Calls         int32                  `protobuf:"varint,4,opt,name=calls,proto3" json:"calls,omitempty"`                       // how many calls of the step have failed
 	Handled       bool                   `protobuf:"varint,5,opt,name=handled,proto3" json:"handled,omitempty"`                   // the handler has gone on, and has not returned the error
-	Attempt       int32                  `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`                   // that has last changed this record
+	Attempt       int32                  `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`                   // that has last changed this record; 0 = the next attempt repeats the step
+	Sleep         string                 `protobuf:"bytes,330,opt,name=sleep,proto3" json:"sleep,omitempty"`                      // the name of the sleep that has made the error final; "" = it is permanent
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5323,6 +5340,13 @@ func (x *StepError) GetAttempt() int32 {
 		return x.Attempt
 	}
 	return 0
+}
+
+func (x *StepError) GetSleep() string {
+	if x != nil {
+		return x.Sleep
+	}
+	return ""
 }
 
 // ErrorValue is an error of one of the program's own types.
@@ -9040,7 +9064,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf4\x15\n" +
+	"definition\"\xa6\x16\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9092,7 +9116,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x10newest_successes\x18< \x03(\tR\x0fnewestSuccesses\x12\x1d\n" +
 	"\n" +
 	"last_range\x18\x13 \x01(\tR\tlastRange\x12.\n" +
-	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFrom\x12&\n" +
+	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFrom\x120\n" +
+	"\x13ungrouped_successes\x18\xca\x02 \x03(\tR\x12ungroupedSuccesses\x12&\n" +
 	"\x0fpause_holds_all\x18n \x01(\bR\rpauseHoldsAll\x12\x1d\n" +
 	"\n" +
 	"self_pause\x18o \x01(\x04R\tselfPause\x12*\n" +
@@ -9190,7 +9215,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xc6 \n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xee \n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9338,7 +9363,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fgave_up_turn\x18\xb8\x02 \x01(\bR\n" +
 	"gaveUpTurn\x12$\n" +
 	"\rpaused_before\x18\xb9\x02 \x01(\x03R\fpausedBefore\x127\n" +
-	"\bredriven\x18\xba\x02 \x01(\x0e2\x1a.chronos.store.v1.RedrivenR\bredriven\"5\n" +
+	"\bredriven\x18\xba\x02 \x01(\x0e2\x1a.chronos.store.v1.RedrivenR\bredriven\x12&\n" +
+	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\xb0\x01\n" +
@@ -9449,14 +9475,15 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06result\x18\x03 \x01(\fR\x06result\x12\x14\n" +
 	"\x05until\x18\x04 \x01(\x03R\x05until\x12\x12\n" +
 	"\x04over\x18\x05 \x01(\bR\x04over\x121\n" +
-	"\x05error\x18\x06 \x01(\v2\x1b.chronos.store.v1.StepErrorR\x05error\"\xc3\x01\n" +
+	"\x05error\x18\x06 \x01(\v2\x1b.chronos.store.v1.StepErrorR\x05error\"\xda\x01\n" +
 	"\tStepError\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\"\n" +
 	"\ffingerprints\x18\x02 \x03(\x06R\ffingerprints\x124\n" +
 	"\x06values\x18\x03 \x03(\v2\x1c.chronos.store.v1.ErrorValueR\x06values\x12\x14\n" +
 	"\x05calls\x18\x04 \x01(\x05R\x05calls\x12\x18\n" +
 	"\ahandled\x18\x05 \x01(\bR\ahandled\x12\x18\n" +
-	"\aattempt\x18\x06 \x01(\x05R\aattempt\"b\n" +
+	"\aattempt\x18\x06 \x01(\x05R\aattempt\x12\x15\n" +
+	"\x05sleep\x18\xca\x02 \x01(\tR\x05sleep\"b\n" +
 	"\n" +
 	"ErrorValue\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x12\n" +

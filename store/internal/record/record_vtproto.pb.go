@@ -1064,6 +1064,17 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc0
 	}
+	if len(m.UngroupedSuccesses) > 0 {
+		for iNdEx := len(m.UngroupedSuccesses) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.UngroupedSuccesses[iNdEx])
+			copy(dAtA[i:], m.UngroupedSuccesses[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.UngroupedSuccesses[iNdEx])))
+			i--
+			dAtA[i] = 0x14
+			i--
+			dAtA[i] = 0xd2
+		}
+	}
 	if m.PausedFor != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PausedFor))
 		i--
@@ -2144,6 +2155,15 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if len(m.ContinuedFrom) > 0 {
+		i -= len(m.ContinuedFrom)
+		copy(dAtA[i:], m.ContinuedFrom)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.ContinuedFrom)))
+		i--
+		dAtA[i] = 0x14
+		i--
+		dAtA[i] = 0xd2
 	}
 	if m.Redriven != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Redriven))
@@ -4199,6 +4219,15 @@ func (m *StepError) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if len(m.Sleep) > 0 {
+		i -= len(m.Sleep)
+		copy(dAtA[i:], m.Sleep)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Sleep)))
+		i--
+		dAtA[i] = 0x14
+		i--
+		dAtA[i] = 0xd2
 	}
 	if m.Attempt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Attempt))
@@ -8018,6 +8047,12 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.PausedFor != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.PausedFor))
 	}
+	if len(m.UngroupedSuccesses) > 0 {
+		for _, s := range m.UngroupedSuccesses {
+			l = len(s)
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
 	if m.PauseKeepsOwed {
 		n += 3
 	}
@@ -8625,6 +8660,10 @@ func (m *Execution) SizeVT() (n int) {
 	if m.Redriven != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Redriven))
 	}
+	l = len(m.ContinuedFrom)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -9070,6 +9109,10 @@ func (m *StepError) SizeVT() (n int) {
 	}
 	if m.Attempt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Attempt))
+	}
+	l = len(m.Sleep)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -14686,6 +14729,38 @@ func (m *Schedule) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 330:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UngroupedSuccesses", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.UngroupedSuccesses = append(m.UngroupedSuccesses, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		case 360:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field PauseKeepsOwed", wireType)
@@ -18745,6 +18820,38 @@ func (m *Execution) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 330:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ContinuedFrom", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.ContinuedFrom = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -21706,6 +21813,38 @@ func (m *StepError) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 330:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Sleep", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Sleep = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
