@@ -60,6 +60,9 @@ func (e *retryError) Error() string {
 
 func (e *retryError) Unwrap() error { return e.err }
 
+// AsksForRetry lets package chronos recognize the type.
+func (e *retryError) AsksForRetry() {}
+
 // describedError replaces the text of an error, while errors.Is and errors.As still find the cause. It has no
 // Unwrap, because error trackers print the whole chain, and the cause of a webhook's failure may quote a
 // secret.

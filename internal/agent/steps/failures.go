@@ -15,7 +15,7 @@ import (
 // It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (EndWith).
 // A redrive forgets the unhandled errors, and keeps the others unless it has RedriveOptions.FailedSteps.
 
-// stepError is the Permanent error of a step, as the handler gets it.
+// stepError is the Permanent error of a step, as the handler gets it. plainError uses it for other errors.
 type stepError struct {
 	text     string
 	original error   // nil if the step has failed in an earlier attempt
@@ -114,6 +114,7 @@ func (r *Runner) errorOf(step *store.Step, original error) error {
 	err.wasHandled = step.Error.Handled
 	r.inVain[call.index] = !storederr.Is(step.Error, errs.ErrInvalid) // a step whose result cannot be stored has done its work
 	r.failed = append(r.failed, err)
+	r.countFailure(step.Name, err, false)
 	return dispatch.Permanent(err)
 }
 
@@ -138,6 +139,7 @@ func (r *Runner) EndWith(err error) {
 	if err == nil {
 		return
 	}
+	r.reopenReturned(err)
 	isCause := r.hadNoFallback
 	if errors.As(err, new(*stepError)) {
 		isCause = func(e *stepError) bool { return errors.Is(err, e) }

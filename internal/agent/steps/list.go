@@ -66,10 +66,10 @@ func (r *Runner) add(step *store.Step) error {
 	return nil
 }
 
-// noteChange is called after a field of a step may have changed. A step that another has replaced is not saved again.
+// noteChange is called after a field of a step may have changed. It ignores a step that is not in the list.
 func (r *Runner) noteChange(step *store.Step) {
 	call := r.byName[step.Name]
-	if call.saved != step {
+	if call == nil || call.saved != step {
 		return
 	}
 	size := sizeInList(step)

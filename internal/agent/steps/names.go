@@ -61,7 +61,7 @@ func (r *Runner) reserve(name string) (*store.Step, error) {
 	}
 	call := r.byName[name]
 	switch {
-	case call == nil && len(r.byName) >= maxSteps:
+	case call == nil && len(r.byName) >= maxSteps && len(r.byName)-r.countFinalErrors() >= maxSteps:
 		return nil, r.mistake(name, "is beyond the %d steps that an execution may have; trigger further executions, or use Checkpoint", maxSteps)
 	case call == nil:
 		call = &stepCall{}
@@ -72,10 +72,16 @@ func (r *Runner) reserve(name string) (*store.Step, error) {
 	call.called = true
 	call.index = len(r.inVain)
 	r.inVain = append(r.inVain, false)
-	if failed := call.saved.GetError(); failed != nil && call.failures >= failed.Calls {
-		return nil, nil // the stored error answers only as many calls as have failed
+	if failed := call.saved.GetError(); failed != nil && (call.failures >= failed.Calls || r.hasCalled(failed.Sleep)) {
+		return nil, nil // the stored error answers only as many calls as have failed, and none after its sleep
 	}
 	return call.saved, nil
+}
+
+// hasCalled reports whether this attempt has used a name. The caller holds r.mu.
+func (r *Runner) hasCalled(name string) bool {
+	call := r.byName[name]
+	return call != nil && call.called
 }
 
 // ReserveForCheckpoint refuses a checkpoint that would replace steps.

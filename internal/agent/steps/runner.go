@@ -66,10 +66,13 @@ type Runner struct {
 	stored       int                  // the size of the checkpoint after the last save; 0 if the next must replace it
 	byName       map[string]*stepCall // the saved steps, and those that run
 	failed       []*stepError         // the stored errors that the handler has got
-	kept         []string             // the names of those that are from before the last redrive
-	inVain       []bool               // for each step and sleep that the attempt has begun, whether it has failed for good
-	checkpointed bool                 // the attempt has called Checkpoint
-	stop         error                // why the attempt runs no further step, and does not succeed
+	failing      []*failingStep       // the steps whose newest calls have failed, by their first failures
+	failingNamed map[string]*failingStep
+	lastResult   int      // how many steps and sleeps had begun when the newest step that has given a result began
+	kept         []string // the names of those that are from before the last redrive
+	inVain       []bool   // for each step and sleep that the attempt has begun, whether it has failed for good
+	checkpointed bool     // the attempt has called Checkpoint
+	stop         error    // why the attempt runs no further step, and does not succeed
 }
 
 // now returns the time as a step stores it.

@@ -35,11 +35,14 @@ func (r *Runner) sleep(ctx context.Context, name string, d time.Duration) error 
 		return r.mistake(name, "sleeps for %v; at most %v are allowed", d, maxSleep)
 	case step == nil:
 		step = &store.Step{Name: name, At: now, Until: now + int64(max(d, 0)), Over: d <= 0}
-		if err := r.saveStep(step); err != nil {
-			return err
-		}
+		err = r.saveSteps(func() error { return r.addSleep(step) })
 	case step.Until == 0:
 		return r.ofOtherRelease(r.Node.Invalid(stepField(name), "was a Step in an earlier attempt; give the sleep another name"))
+	case r.hasOpenErrors():
+		err = r.saveSteps(func() error { return r.makeErrorsFinal(name) })
+	}
+	if err != nil {
+		return err
 	}
 	// If the scheduler has woken the execution, this node's clock has no say: it may be behind, or have been set back.
 	if r.passSleep(step, now) {

@@ -28,6 +28,9 @@ func Step[T any](ctx context.Context, r *Runner, name string, fn func(context.Co
 	case saved.Error != nil:
 		defer r.release(name)
 		r.noteIfKept(saved)
+		if saved.Error.Sleep != "" {
+			return none, r.repeatFinalError(saved)
+		}
 		return none, r.errorOf(saved, nil)
 	case saved.Until != 0:
 		return none, r.ofOtherRelease(r.Node.Invalid(stepField(name), "was a Sleep in an earlier attempt; give the step another name"))
@@ -36,6 +39,7 @@ func Step[T any](ctx context.Context, r *Runner, name string, fn func(context.Co
 	if err != nil {
 		return none, r.ofOtherRelease(r.Node.Invalid(stepField(name), "has a stored result that %v; keep the type readable, or rename the step to run it again", err))
 	}
+	r.noteResult(name)
 	return result, nil
 }
 
@@ -64,10 +68,14 @@ func runStep[T any](ctx context.Context, r *Runner, name string, fn func(context
 	}
 	switch {
 	case err == nil:
+		r.noteResult(name)
 		return result, nil
 	case r.isStepResult(ctx, err):
 		return none, r.failStep(name, err)
+	case !succeeded && r.mayBecomeFinal(ctx, err):
+		return none, r.notePlainError(name, err)
 	}
+	r.noteOtherFailure(name)
 	return none, err
 }
 
