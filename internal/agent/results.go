@@ -63,6 +63,8 @@ type attemptState struct {
 	mayRenew  bool                   // see store.MayRenewPayload
 	keptSteps atomic.Pointer[string] // see NoteKeptSteps
 
+	continuedFrom atomic.Pointer[string] // see NotePreviousSuccess
+
 	ownTimeout    time.Duration // see Facts
 	ownAttempts   int32
 	hasPayload    bool       // of its own
@@ -186,6 +188,9 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 		Error: ErrorText(res), Stack: res.Stack, HttpStatus: int32(res.HTTPStatus),
 		Output: res.Output, Truncated: res.Truncated, Stuck: res.Stuck,
 		Started: nanos(res.Started), Ended: nanos(ended),
+	}
+	if key := state.continuedFrom.Load(); key != nil {
+		out.ContinuedFrom = *key
 	}
 	delay := state.delay
 	if res.HasRetryAfter {

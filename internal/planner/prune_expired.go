@@ -119,7 +119,7 @@ func withoutKept(r *store.Reader, ids []string) (_ []string, err error) {
 			read = jobID
 			err = cmp.Or(err, jobErr, stateErr)
 		}
-		isNewestSuccess := slices.Contains(st.GetNewestSuccesses(), exec)
+		isNewestSuccess := slices.Contains(store.LastingSuccesses(st), exec)
 		keyMayExpire := st.GetEndedKeyedTriggers() > 0 // an idempotency key expires even if its record stays
 		return !expiresByIndex(job, st) || (isNewestSuccess && !keyMayExpire)
 	}

@@ -77,7 +77,7 @@ func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedul
 	if createdSinceCutoff := job.Version == 1 && cutoff <= job.CreatedAt && job.CreatedAt <= now; createdSinceCutoff {
 		return false, nil // it has nothing older, which saves the scans
 	}
-	exempt := st.NewestSuccesses // they stay at any age, as long as the job exists
+	exempt := store.LastingSuccesses(st) // they stay at any age, as long as the job exists
 	if job.Deleted {
 		exempt = nil
 	}

@@ -93,7 +93,7 @@ func (s *Survey) addJob(ctx context.Context, r *store.Reader, id string, job *st
 		return err
 	}
 	h := &jobHistory{id: id, isKept: keepAll || command.HasOwnRetention(job), needed: map[string]bool{}}
-	for _, exec := range st.NewestSuccesses {
+	for _, exec := range store.LastingSuccesses(st) {
 		h.needed[exec] = !job.Deleted
 	}
 	u, err := usageBesideLedger(r, id, job, st)

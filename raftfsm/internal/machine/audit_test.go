@@ -438,7 +438,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		default:
 			c.timed++
 		}
-	} else if exec < c.st.PruneFrom && !x.KeptForGroup && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
+	} else if exec < c.st.PruneFrom && !x.KeptForGroup && !slices.Contains(store.LastingSuccesses(c.st), exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
 		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.PruneFrom)
 	}
 	a.failure(id, exec, x)

@@ -228,6 +228,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	if err := e.keepAsLastResult(job, exec, x); err != nil {
 		return err
 	}
+	if err := e.passOnCursor(job, exec, x); err != nil {
+		return err
+	}
 	if err := e.indexForRetention(job, exec, x); err != nil {
 		return err
 	}

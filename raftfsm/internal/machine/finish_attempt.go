@@ -63,6 +63,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	x.Error = c.Error
 	x.Output = c.Output
 	x.Truncated = c.Truncated
+	x.ContinuedFrom = cmp.Or(c.ContinuedFrom, x.ContinuedFrom) // a handler that asks in a step asks only once
 	if c.Started != 0 && e.postpones(job, c, x) {
 		a := x.History[len(x.History)-1]
 		a.Status = store.Status_STATUS_PENDING

@@ -9,7 +9,8 @@ import (
 
 // A handler can ask for the previous success of its job: the newest one that was due before its own due
 // time. The first assignment fixes it, so that all attempts get the same. For a job that runs on every
-// node, the successes on the same node count. A group with a schedule has its own newest success.
+// node, the successes on the same node count. A group with a schedule has its own newest success. The node passes over
+// the successes of other groups, and cursors.go keeps what it looks for.
 //
 // A trigger with a time counts as due then. If retention has removed the earlier successes, the newest one
 // stands in: a handler that continues from it repeats no work, and without any it would repeat all.
@@ -126,12 +127,7 @@ func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) s
 
 // newestSuccessOn returns the key of the newest success for a node or anyNode, "" if there is none.
 func newestSuccessOn(st *store.Schedule, boundNode string) string {
-	for _, newest := range st.GetNewestSuccesses() {
-		if boundNodeOf(newest) == boundNode {
-			return newest
-		}
-	}
-	return ""
+	return store.SuccessOn(st.GetNewestSuccesses(), boundNode)
 }
 
 // forgetRemovedSuccess has a redriven execution look for its previous success again, if retention has
@@ -200,7 +196,7 @@ func IsSuccessOf(x *store.Execution, generation uint64, boundNode string) bool {
 // for it: it is the newest success, or an unfinished execution refers to it.
 func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 	mayBeNeededInQueue := exec <= job.state.QueuedSuccessUpTo // see countQueuedRetry
-	return job.exists() && (mayBeNeededInQueue || e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
+	return job.exists() && (mayBeNeededInQueue || e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(store.LastingSuccesses(job.state), exec))
 }
 
 // pinPreviousSuccess counts exec, once, among the executions whose handlers may ask for the successful run

@@ -22,7 +22,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	if !e.follows(retentionFollowsEnds) {
 		return nil
 	}
-	x.KeptUntilAge = e.staysUntilAge(x)
+	x.KeptUntilAge = e.staysUntilAge(x) || isCursorOfGroup(x)
 	switch {
 	case isOwed(x):
 		return e.indexOwed(job, exec, x, e.now)

@@ -43,7 +43,7 @@ func (e *entry) shedOne(p *pruning, id string, onlyDetails bool) (done bool, err
 // mayShed differs from retention in that queued retries do not keep all earlier successes. An outage fills the disk
 // with such retries, so the leader reads which successes they need.
 func (e *entry) mayShed(job *jobState, exec string, x *store.Execution) bool {
-	isPrevious := e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec)
+	isPrevious := e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(store.LastingSuccesses(job.state), exec)
 	return command.MayShed(x, e.now) && !command.HasOwnRetention(job.record) && !(job.exists() && isPrevious)
 }
 
