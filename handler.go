@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -388,19 +389,20 @@ type Success struct {
 	Output []byte
 }
 
-// PreviousSuccess returns the job's previous success: the newest one that was due before this
-// execution, or before the time of a delayed item (TriggerRequest.At). It returns false if there is none, and
-// outside a handler. With it, a handler can work on everything since last time, without a table of its own.
-// If retention has removed the earlier successes, as before a late Redrive, it returns the job's newest,
-// except in a backfill.
+// PreviousSuccess returns the previous success in the execution's own group: the newest one that was due before this
+// execution, or before the time of a delayed item (TriggerRequest.At). Executions without a group continue from each other.
+// It returns false if there is none, and outside a handler. With it, a handler can work on everything since last time,
+// without a table of its own. If retention has removed the earlier successes, as before a late Redrive, it returns the
+// newest, except in a backfill.
 //
 // Continue from Start, not from the end: otherwise you lose what arrived while the previous execution
-// ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
-// a job that runs on every node, the successes on the same node count. In a job whose groups have or had
-// schedules, each group gets its own newest success or none. Retention keeps that only while the group has a schedule.
+// ran. All attempts of an execution get the same success, and retention keeps it for the next one. A group without a
+// schedule keeps its success for Retention.Age, whatever Retention.Count says, unless the disk needs the room. For
+// a job that runs on every node, the successes on the same node count.
+//
 // A group's new schedule starts with none, also after Unschedule; an edit keeps it. A retry without a stored step takes a new
 // schedule's payload and success; only then do two attempts get different successes. Trigger a new
-// account's first item after Schedule: in a group without a schedule, an item gets any earlier success.
+// account's first item after Schedule: in a group without a schedule, an item gets any earlier success of that group.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {
@@ -410,24 +412,16 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 	if err != nil {
 		c.fail(fmt.Errorf("reading the previous success: %w", err))
 	}
+	c.node.agent.NotePreviousSuccess(c.attempt, out.ID)
 	return out, out.ID != ""
 }
 
-// previousSuccess returns the success that the assignment leads to, unless that belongs to another customer.
+// previousSuccess returns the previous success in the attempt's group, or among the executions without a group.
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
-	job, exec, _ := store.SplitID(c.attempt.ID)
-	var isByGroup bool
-	err = c.node.commits.View(func(r *store.Reader) error {
-		st, err := r.Schedule(job)
-		isByGroup = store.HasGroupSeries(st)
-		return err
-	})
-	switch {
-	case err != nil:
-		return out, err
-	case !isByGroup || c.attempt.Group == "":
-		return c.searchSuccess(ctx, func(x *store.Execution) bool { return !isByGroup || x.Group == "" })
+	if c.attempt.Group == "" {
+		return c.searchSuccess()
 	}
+	job, exec, _ := store.SplitID(c.attempt.ID)
 	row, err := ledger.SuccessOfGroup(context.WithoutCancel(ctx), c.node.source(), job, exec)
 	if row.Record != nil {
 		out = successFrom(job, row.Exec, row.Record)
@@ -440,25 +434,25 @@ func (n *handlerNode) source() ledger.Source {
 	return ledger.Source{CheckOpen: context.Context.Err, View: n.commits.View, Now: n.commits.Now}
 }
 
-// searchSuccess searches the job's ledger backwards for a success that counts, from the key attempt.Previous on.
-func (c *handlerCall) searchSuccess(ctx context.Context, counts func(*store.Execution) bool) (out Success, err error) {
+// searchSuccess searches the job's ledger backwards for a success without a group, from the key attempt.Previous on.
+func (c *handlerCall) searchSuccess() (out Success, err error) {
 	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
 	if c.attempt.Previous == "" {         // an execution that has started in formats 1 to 3 lacks it
 		before = store.KeyFloor(c.attempt.Due.UnixNano()) // search all that were due earlier
 	}
 	for {
-		if out, before, err = c.searchPageForSuccess(before, counts); err != nil || out.ID != "" {
+		if out, before, err = c.searchPageForSuccess(before); err != nil || out.ID != "" {
 			return out, err
 		}
 		if before == "" {
-			return c.standInSuccess(counts)
+			return c.standInSuccess()
 		}
 	}
 }
 
-// standInSuccess returns the job's newest success if a search has found none because of retention. The
-// state machine does that itself, unless it has left the search to this node.
-func (c *handlerCall) standInSuccess(counts func(*store.Execution) bool) (out Success, err error) {
+// standInSuccess returns the job's newest success without a group, if a search has found none because of retention. The
+// state machine does that itself, unless it has left the search to this node, or has named the success of a group.
+func (c *handlerCall) standInSuccess() (out Success, err error) {
 	if c.attempt.Previous == "" || c.attempt.Previous == raftfsm.NoPreviousSuccess {
 		return out, nil
 	}
@@ -470,8 +464,9 @@ func (c *handlerCall) standInSuccess(counts func(*store.Execution) bool) (out Su
 		if err != nil || key == "" {
 			return err
 		}
+		key = cmp.Or(store.SuccessOn(st.UngroupedSuccesses, store.KeyTarget(exec)), key)
 		x, err := r.Execution(job, key)
-		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed && counts(x) {
+		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed && x.Group == "" {
 			out = successFrom(job, key, x)
 		}
 		return err
@@ -479,9 +474,9 @@ func (c *handlerCall) standInSuccess(counts func(*store.Execution) bool) (out Su
 	return out, err
 }
 
-// searchPageForSuccess looks for the job's newest success among the records before a key. It reads one
-// page, so that the view is not open for long. nextBefore is where to continue, "" if the search is over.
-func (c *handlerCall) searchPageForSuccess(before string, counts func(*store.Execution) bool) (found Success, nextBefore string, err error) {
+// searchPageForSuccess looks for the job's newest success without a group among the records before a key. It reads
+// one page, so that the view is not open for long. nextBefore is where to continue, "" if the search is over.
+func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBefore string, err error) {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
 	err = c.node.commits.View(func(r *store.Reader) error {
@@ -491,7 +486,7 @@ func (c *handlerCall) searchPageForSuccess(before string, counts func(*store.Exe
 			switch {
 			case read == ledger.PageSize:
 				nextBefore = lastKey
-			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node) && counts(x):
+			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node) && x.Group == "":
 				if !x.OutputShed { // or it counts as removed: a handler must not continue from an empty cursor
 					found = successFrom(job, key, x)
 				}

@@ -10,12 +10,16 @@ import (
 // is none.
 func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error) {
 	var x, named *store.Execution
+	var state *store.Schedule
 	var schedule *store.GroupSchedule
 	err := s.View(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); x == nil {
 			return err
 		}
 		if named, err = r.Execution(job, x.PreviousSuccessUpTo); err != nil {
+			return err
+		}
+		if state, err = r.Schedule(job); err != nil {
 			return err
 		}
 		schedule, err = r.GroupSchedule(job, x.Group)
@@ -34,12 +38,26 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 		return Row{}, nil
 	}
 	succeeded := &Statuses{Final: []store.Status{store.Status_STATUS_SUCCEEDED}}
-	q := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
-	if len(x.History) > 0 { // all attempts get the same
-		q.Ended.To = x.History[0].Started
+	all := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
+	earlier := all
+	earlier.Due.To = max(x.Due, x.TriggerTime) // this also spares the items that wait behind x
+	if len(x.History) > 0 {                    // all attempts get the same
+		earlier.Ended.To = x.History[0].Started
 	}
+	row, err := firstOwn(ctx, s, earlier, isOwn)
+	if row.Record == nil && err == nil && state.GetSuccessRemoved() { // the group's newest stands in
+		row, err = firstOwn(ctx, s, all, isOwn)
+	}
+	if row.Record.GetOutputShed() { // a handler must not continue from an empty cursor
+		return Row{}, nil
+	}
+	return row, err
+}
+
+// firstOwn returns the first execution of a list that isOwn accepts. The row has no record if there is none.
+func firstOwn(ctx context.Context, s Source, q Query, isOwn func(*store.Execution) bool) (Row, error) {
 	for row, err := range Executions(ctx, s, q) {
-		if err != nil || row.Record.OutputShed { // a handler must not continue from an empty cursor
+		if err != nil {
 			return Row{}, err
 		}
 		if isOwn(row.Record) {

@@ -1,0 +1,118 @@
+package executions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// importer is a job whose items continue from the output of their previous success, which is their payload.
+type importer struct {
+	*rig.Node
+	got string
+}
+
+func newImporter(r *rig.Node, retention chronos.Retention) *importer {
+	im := &importer{Node: r}
+	r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+		if string(x.Payload) == "never asks" {
+			return nil
+		}
+		last, _ := chronos.PreviousSuccess(ctx)
+		im.got = cmp.Or(string(last.Output), "-")
+		chronos.SetOutput(ctx, x.Payload)
+		if string(x.Payload) == "fails once" && x.Attempt == 1 {
+			return rig.ErrBoom
+		}
+		return nil
+	})
+	r.MustPut(chronos.Job{Parallel: 5, Retention: retention})
+	r.Start()
+	return im
+}
+
+func (im *importer) run(group, payload string) chronos.Execution {
+	x := im.MustTrigger("job", chronos.TriggerRequest{Group: group, Payload: []byte(payload)})
+	time.Sleep(time.Second)
+	return x
+}
+
+func (im *importer) want(group, payload, cursor string) {
+	im.T.Helper()
+	if im.run(group, payload); im.got != cursor {
+		im.T.Errorf("%q of group %q has continued from %q, want %q", payload, group, im.got, cursor)
+	}
+}
+
+// crowdOut runs more items than the history has room for, and waits for retention.
+func (im *importer) crowdOut(group func(i int) string, payload string) {
+	for i := range 30 {
+		im.run(group(i), payload)
+	}
+	time.Sleep(2 * time.Minute)
+}
+
+func TestCursorStaysInItsGroup(t *testing.T) {
+	for _, format := range []uint32{9, 10} {
+		t.Run(fmt.Sprint(format), func(t *testing.T) {
+			rig.StoreOldFormat(t, format)
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				im := newImporter(r, chronos.Retention{})
+				im.want("ann", "a1", "-")
+				im.want("bob", "b1", "-")
+				im.want("", "u1", "-")
+				im.want("ann", "a2", "a1")
+				im.want("", "u2", "u1")
+				im.want("", "u3", "u2")
+				im.want("bob", "b2", "b1")
+				im.want("ann", "a3", "a2")
+			})
+		})
+	}
+}
+
+func TestCursorOutlastsTheSuccessesOfOthers(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		im := newImporter(r, chronos.Retention{Count: 2, Age: 10 * time.Minute})
+		im.run("ann", "a1")
+		im.run("", "u1")
+		im.crowdOut(func(int) string { return "bob" }, "b")
+		im.crowdOut(func(i int) string { return fmt.Sprint("order/", i) }, "never asks")
+		if n := r.CountRecords("job"); n > 2+16+2 { // Count, the slack of retention, and the cursors of two groups
+			t.Errorf("%d records stay", n)
+		}
+		im.want("ann", "a2", "a1")
+		im.want("bob", "b2", "b")
+
+		time.Sleep(15 * time.Minute)
+		if n := r.CountRecords("job"); n != 2 { // the job's newest success, and the newest without a group
+			t.Errorf("%d records outlast Retention.Age", n)
+		}
+		im.want("", "u2", "u1")
+		im.want("ann", "a3", "-")
+	})
+}
+
+func TestLateRedriveGetsTheNewestCursorOfItsGroup(t *testing.T) {
+	for _, group := range []string{"ann", ""} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			im := newImporter(r, chronos.Retention{Count: 2})
+			im.run(group, "first")
+			failed := im.run(group, "fails once")
+			im.want(group, "newest", "first")
+			im.crowdOut(func(int) string { return "bob" }, "b")
+			_, err := r.Redrive(r.Ctx, failed.ID)
+			r.Must(err)
+			if time.Sleep(time.Second); im.got != "newest" {
+				t.Errorf("group %q has continued from %q", group, im.got)
+			}
+			im.crowdOut(func(int) string { return "bob" }, "b")
+			im.want(group, "next", "newest")
+		})
+	}
+}
