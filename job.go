@@ -343,7 +343,8 @@ type Retry struct {
 // Records are removed in batches, so a job may temporarily have up to a tenth more.
 //
 // Count does not apply to items with a Key, nor to unsuccessful ones with their own payload or a
-// Group. They stay for Age, and forever if that has no limit. A key with TemporaryKeyPrefix keeps its item for 15 minutes.
+// Group, nor to a group's newest success if its handler calls [PreviousSuccess]. They stay for Age, and forever if that has
+// no limit. A key with TemporaryKeyPrefix keeps its item for 15 minutes.
 // A run that no later one makes up for, as under MisfireAll, stays for Age if it has failed. If it never ran, it stays
 // until it is redriven or dismissed. The manual has a [table of what is kept].
 //

@@ -28,15 +28,16 @@ var ErrSleeping = errs.ErrSleeping
 // dashboard shows it. An execution has at most 1,000 steps and sleeps, with 256 KiB in all. The result is stored as
 // JSON, and even the first call returns the decoded copy. Use struct{} for a step without a result.
 //
-// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. If the handler
-// has a plan for an outcome, such as a declined card, return that outcome as the step's result and not as its error.
-// Every later attempt then gets the same value, and only RedriveOptions.StartOver repeats the step.
+// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again, as a retry does. If
+// the handler has a plan for an outcome, such as a declined card, return that outcome as the step's result and not as its
+// error. Every later attempt then gets the same value, and only RedriveOptions.StartOver repeats the step.
 //
-// A Permanent error is stored, too, so a handler that goes on takes the same path in later attempts. They get up to 4 KiB
-// of its text, or 200 bytes if the steps need the room. The dashboard shows that text. errors.Is recognizes its sentinels by their type and text, so keep
+// A Permanent error is stored, too, and so is an error after which the handler calls [Sleep]. So a handler that goes on takes
+// the same path in later attempts. They get up to 4 KiB of the error's text, or 200 bytes if the steps need the room. The
+// dashboard shows that text. errors.Is recognizes its sentinels by their type and text, so keep
 // both while executions are unfinished. errors.As finds its concrete types, but no interfaces. Their fields are saved,
 // also unexported ones, so tag secrets with `json:"-"`. Unexported pointers and maps are left out, and so is a type whose
-// method Error panics without them. Other errors are not stored.
+// method Error panics without them.
 //
 // Redrive repeats the failed steps whose errors the handler has returned, also wrapped with %w or joined, and otherwise
 // those that failed in a row at the end. It keeps the other stored errors, because a later step may have done the work.
@@ -73,6 +74,10 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 // differ later. Sleeps and steps share their names and their limits; see [Step]. A sleep ends the whole attempt, so
 // call it after the handler's other goroutines have ended.
 //
+// A sleep makes the errors of earlier steps final: when the handler wakes, those calls return the same errors, so a step does
+// not run after its fallback. To try a step again, call it again after the sleep, or return its error, which lets a retry
+// repeat it. An error from RetryAfter is never final, and neither is that of a step whose context has ended.
+//
 // A sleeping item without a Group lets the job's other items run, and waits for its turn when it wakes. An item with a
 // Group keeps its place in that, and the overlap policy applies to a sleeping run of a schedule. The execution holds no slot
 // of Job.Concurrency, and does not count against Job.Parallel. A sleep is not a failure, and Job.Retry counts from the
@@ -98,7 +103,8 @@ type SavedStep struct {
 	Name  string
 	At    time.Time // when the step ended, or the sleep began
 	Until time.Time // the end of a sleep; zero for a step
-	// Failed reports whether the step has returned a Permanent error, after which the handler has gone on.
+	// Failed reports whether the step's error is stored, because it was Permanent or a Sleep followed, and the handler has
+	// gone on.
 	Failed bool
 	// Error is the text of the error that Step has returned then: at most 4 KiB, or 200 bytes if the steps need the room.
 	Error string
