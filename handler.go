@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -464,8 +463,11 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 		if err != nil || key == "" {
 			return err
 		}
-		key = cmp.Or(store.SuccessOn(st.UngroupedSuccesses, store.KeyTarget(exec)), key)
 		x, err := r.Execution(job, key)
+		if ungrouped := store.SuccessOn(st.UngroupedSuccesses, store.KeyTarget(exec)); x.GetGroup() != "" && ungrouped != "" {
+			key = ungrouped
+			x, err = r.Execution(job, key)
+		}
 		if x != nil && x.Generation == c.attempt.Generation && !x.OutputShed && x.Group == "" {
 			out = successFrom(job, key, x)
 		}

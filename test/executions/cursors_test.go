@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,4 +116,34 @@ func TestLateRedriveGetsTheNewestCursorOfItsGroup(t *testing.T) {
 			im.want(group, "next", "newest")
 		})
 	}
+}
+
+// The items of one call have the same due time, and wait behind each other.
+func TestCursorsOfABatch(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		const groups = 3
+		var runs atomic.Int32
+		job := chronos.Define(r.Scheduler, chronos.Job{ID: "job", Parallel: 5}, func(ctx context.Context, x chronos.Execution, i int) error {
+			want := ""
+			if i >= groups {
+				want = fmt.Sprint(i - groups)
+			}
+			if last, _ := chronos.PreviousSuccess(ctx); string(last.Output) != want {
+				t.Errorf("item %d has continued from %q", i, last.Output)
+			}
+			chronos.SetOutput(ctx, fmt.Append(nil, i))
+			runs.Add(1)
+			return nil
+		})
+		r.Start()
+		items := make([]int, 60)
+		for i := range items {
+			items[i] = i
+		}
+		_, err := job.TriggerAll(r.Ctx, items, func(i int) chronos.TriggerRequest { return chronos.TriggerRequest{Group: fmt.Sprint(i % groups)} })
+		r.Must(err)
+		if time.Sleep(time.Minute); int(runs.Load()) != len(items) {
+			t.Errorf("%d runs", runs.Load())
+		}
+	})
 }

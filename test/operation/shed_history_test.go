@@ -133,7 +133,7 @@ func TestResultsStayForThoseWhoNeedThem(t *testing.T) {
 	withPages(t, chronos.Options{}, func(r *rig.Node) {
 		var previous, parents atomic.Int64
 		r.MustHandleAs("resume", func(ctx context.Context, x chronos.Execution) error {
-			if x.Group == "" {
+			if x.Note == "" {
 				return fetchPage(ctx, x)
 			}
 			if x.Attempt == 1 {
@@ -151,8 +151,8 @@ func TestResultsStayForThoseWhoNeedThem(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "follower", Handler: "later", Follow: chronos.Follow{Job: "another"}})
 		awaited := r.MustTrigger("job", chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + "1"})
 		time.Sleep(time.Second)
-		r.Must(runItems(r, "job", 1, chronos.TriggerRequest{}))
-		r.MustTrigger("job", chronos.TriggerRequest{Group: "retried"})
+		r.Must(runItems(r, "job", 1, chronos.TriggerRequest{Group: "retried"}))
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "retried", Note: "waits"})
 		r.Must(runItems(r, "job", manyPages, chronos.TriggerRequest{}))
 		r.MustHandleAs("later", func(ctx context.Context, _ chronos.Execution) error {
 			for p := range chronos.Parents(ctx) {
