@@ -119,7 +119,7 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			})
 			return nap(ctx)
 		}},
-		{"other errors", "card card", func(ctx context.Context, e *effects) error {
+		{"a plain error before a sleep", "card", func(ctx context.Context, e *effects) error {
 			_ = e.fail(ctx, "card", rig.ErrBoom)
 			return nap(ctx)
 		}},
