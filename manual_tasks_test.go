@@ -306,11 +306,11 @@ func TestTaskMonthlyBill(t *testing.T) {
 			p.subscribe("ada", 31)
 			p.outage(400 * oneDay)
 			var year []string
-			for month := 2; month <= 12; month++ {
+			for month := 1; month <= 12; month++ {
 				year = append(year, fmt.Sprintf("ada 2000-%02d", month))
 			}
 			p.want(time.Minute, "bill", append(year, "ada 2001-01")...)
-			p.wantFindings("dropped") // January 2000
+			p.wantFindings()
 		},
 		"a pause of the job": func(p *service) {
 			p.subscribe("ada", 1)
