@@ -60,10 +60,10 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 	return n, err
 }
 
-// RedriveAll runs failed executions again, as [Scheduler.Redrive] does, and returns how many it has redriven, even if it
-// fails partway.
+// RedriveAll runs unsuccessful executions again, as [Scheduler.Redrive] does, and returns how many it has redriven, even
+// if it fails partway.
 //
-//	n, err := s.RedriveAll(ctx, chronos.Query{Job: "mail", Stage: chronos.StageFailed})
+//	n, err := s.RedriveAll(ctx, chronos.Query{Job: "mail"})
 //
 // It takes what the query selects when the call begins, so an execution that fails again meanwhile is not repeated. If a
 // job is busy, its executions wait for their turn, oldest first. RedriveAll skips replaced items
@@ -75,8 +75,10 @@ func (s *Scheduler) cancelFound(ctx context.Context, c *commit.Call, q Query, fo
 // It never runs anything of a schedule that Unschedule has removed. It takes only what is recorded,
 // which lags while no node is in Run, or while NodeStatus.Behind is not zero.
 //
-// For failures, set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll
-// works in batches, while other calls and jobs go on. It refuses a Query without any filter.
+// It leaves canceled and terminated executions unless Query.Status names their status, and those that are past Job.Expires
+// unless Query.Expired is true. Query.ID asks for its execution in either case.
+//
+// RedriveAll works in batches, while other calls and jobs go on. It refuses a Query without any filter.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	return moduleCalls{s}.RedriveAll(ctx, q, false)
 }
@@ -90,12 +92,7 @@ func (m moduleCalls) RedriveAll(ctx context.Context, q Query, failedSteps bool) 
 	}
 	q.Dismissed = cmp.Or(q.Dismissed, new(bool)) // somebody may have done their work by hand
 	q.Wanted = true
-	unsuccessful := func(status *ledger.Statuses) {
-		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
-	}
-	found, err := s.selectExecutions(ctx, c, q, unsuccessful, func(x *store.Execution) bool {
-		return q.NeverRan || (raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x))
-	})
+	found, err := s.selectForRedrive(ctx, c, q)
 	if err != nil {
 		return 0, err
 	}
@@ -120,6 +117,29 @@ func (m moduleCalls) RedriveAll(ctx context.Context, q Query, failedSteps bool) 
 		})
 	}
 	return n, err
+}
+
+// selectForRedrive lists the unsuccessful executions of a query, without the canceled and expired ones that it does not ask for.
+func (s *Scheduler) selectForRedrive(ctx context.Context, c *commit.Call, q Query) ([]selectedExecution, error) {
+	if q.ID == "" {
+		q.Expired = cmp.Or(q.Expired, new(bool))
+	}
+	wantsCanceled := q.ID != "" || len(q.Status) > 0 // a list of statuses selects them only if it has them
+	wantsExpired := q.Expired != nil && *q.Expired
+	isCanceled := func(status store.Status) bool {
+		return status == store.Status_STATUS_CANCELED || status == store.Status_STATUS_TERMINATED
+	}
+	unsuccessful := func(status *ledger.Statuses) {
+		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool {
+			return one == store.Status_STATUS_SUCCEEDED || (isCanceled(one) && !wantsCanceled && !wantsExpired)
+		})}
+	}
+	return s.selectExecutions(ctx, c, q, unsuccessful, func(x *store.Execution) bool {
+		if isCanceled(x.Status) && !wantsCanceled && x.Reason != store.Reason_REASON_EXPIRED { // Job.Expires also cancels
+			return false
+		}
+		return q.NeverRan || (raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x))
+	})
 }
 
 // makeUpAll runs the due times of some records that never ran, and returns how many.

@@ -4,8 +4,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// HasExpired reports whether an execution has ended without success, and is past its job's Expires at a time. A redrive would
-// run it nevertheless, so no advice may lead to one. Owed work and backfills are wanted however late they are.
+// HasExpired reports whether an execution has ended without success, and is past its job's Expires at a time. A redrive by its
+// ID would run it nevertheless, so no advice may lead to one. Owed work and backfills are wanted however late they are.
 func (o *Obligations) HasExpired(r *store.Reader, job string, x *store.Execution, now int64) (bool, error) {
 	if x.Status == store.Status_STATUS_PENDING || x.Status == store.Status_STATUS_SUCCEEDED {
 		return false, nil

@@ -89,7 +89,7 @@ func TestRedriveAllShowsARetiredJobThatCannotRun(t *testing.T) {
 		r.Must(r.Cancel(r.Ctx, r.MustTrigger("old", chronos.TriggerRequest{Payload: []byte("work"), At: rig.At("00:00:01")}).ID))
 		declare("new")
 		time.Sleep(time.Minute)
-		wantChanged(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Stage: chronos.StageOther}))
+		wantChanged(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusCanceled}}))
 		time.Sleep(5 * time.Minute)
 		if trouble := r.Status().Trouble; trouble["old"] == "" {
 			r.T.Errorf("the status has %v", trouble)

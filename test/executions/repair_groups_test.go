@@ -412,7 +412,8 @@ func TestRepairOfPausedGroup(t *testing.T) {
 		"a later one was canceled": {chronos.Job{}, func(r *rig.Node, xs []chronos.Execution) {
 			r.AdvanceTo("00:01:00")
 			r.Must(r.Cancel(r.Ctx, xs[1].ID))
-			redriveAll(r, 2)
+			both := []chronos.Status{chronos.StatusFailed, chronos.StatusCanceled}
+			wantCount(r, 2)(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Group: "a", Status: both}))
 		}, "a1@0 a1@60 a2@70 a3@80"},
 		"later ones have missed their deadline": {chronos.Job{StartDeadline: time.Minute}, func(r *rig.Node, _ []chronos.Execution) {
 			r.AdvanceTo("00:05:00")

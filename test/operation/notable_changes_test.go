@@ -73,7 +73,7 @@ func TestEachBulkActionIsOneChange(t *testing.T) {
 		if x := r.MustExecution(items[0].ID); x.CanceledBy != "ann" {
 			t.Errorf("canceled by %q", x.CanceledBy)
 		}
-		must(r.RedriveAll(chronos.WithActor(r.Ctx, "bob"), chronos.Query{Stage: chronos.StageOther, Limit: 1}))
+		must(r.RedriveAll(chronos.WithActor(r.Ctx, "bob"), chronos.Query{Status: []chronos.Status{chronos.StatusCanceled}, Limit: 1}))
 		if x := r.Ledger("mail"); !slices.ContainsFunc(x, func(x chronos.Execution) bool { return x.RedrivenBy == "bob" && x.CanceledBy == "" }) {
 			t.Error("none is redriven by bob")
 		}
@@ -89,7 +89,7 @@ func TestEachBulkActionIsOneChange(t *testing.T) {
 		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
 			"group.paused 1 by=ann note=disputed group=g [mail]",
 			"executions.canceled 2500 by=ann note=why group=g selected=job mail [mail]",
-			"executions.redriven 1 by=bob selected=stage other, at most 1 [mail]",
+			"executions.redriven 1 by=bob selected=status canceled, at most 1 [mail]",
 			"group.resumed 1 by=ann group=g [mail]",
 			"deployed 1 release=v1",
 			"executions.retried 1 by=ann note=why selected=job mail [mail]",
@@ -251,14 +251,14 @@ func TestErasureRemovesItsNameFromNotableChanges(t *testing.T) {
 			r.MustTrigger("mail", chronos.TriggerRequest{Group: name, Key: "key of " + name[len(name)-3:]})
 			must(r.CancelGroup(chronos.WithActor(r.Ctx, "user "+name), "mail", name))
 		}
-		must(r.RedriveAll(r.Ctx, chronos.Query{Key: "key of -47"}))
+		must(r.RedriveAll(r.Ctx, chronos.Query{Key: "key of -47", Status: []chronos.Status{chronos.StatusCanceled}}))
 		must(r.PauseAll(r.Ctx, nil, "asked for by "+group+"."))
 		must(r.Erase(r.Ctx, group))
 		r.Must(r.DeleteWith(chronos.WithActor(r.Ctx, "ann"), job, chronos.DeleteOptions{Erase: true}))
 		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
 			"executions.canceled 1 [mail]",
 			"executions.canceled 1 by=user customer-4711 group=customer-4711 selected=job mail [mail]",
-			"executions.redriven 1 selected=one key [mail]",
+			"executions.redriven 1 selected=one key, status canceled [mail]",
 			"jobs.paused 2 note=asked for by customer-47. selected=all jobs [mail]+",
 			"erased 1 selected=a group",
 			"jobs.deleted 1+",
