@@ -17,7 +17,7 @@ func cancelExecutions(c *call) error {
 }
 
 var (
-	paramExpired     = param{name: "expired", kind: "boolean", doc: "only those that have ended without success and are past the expires of their job, except backfills and due times that must each run; or only the others. Without it, executions:redrive runs both"}
+	paramExpired     = param{name: "expired", kind: "boolean", doc: "only those that have ended without success and are past the expires of their job, except backfills and due times that must each run; or only the others, which is the default of executions:redrive and executions:never-ran unless id is given"}
 	paramKeptSteps   = param{name: "kept_steps", kind: "boolean", doc: "true: only those that have failed again after a redrive that has kept the errors of their failed steps"}
 	paramFailedSteps = param{name: "failed_steps", kind: "boolean", doc: "true: repeat all steps that have failed, even one whose fallback has succeeded"}
 )

@@ -166,7 +166,7 @@ func TestRedriveOfManyNeedsAccessForEachStatus(t *testing.T) {
 				return len(decode[apijson.Executions](r.get(fmt.Sprintf("%s/executions?job=%s&status=%[2]s", base, status))).Items)
 			}
 			before := count()
-			r.call("POST", base+"/executions:redrive?labels=ends%3D"+string(status), nil).problem(http.StatusForbidden, codeForbidden, "")
+			r.call("POST", fmt.Sprintf("%s/executions:redrive?labels=ends%%3D%s&status=%[2]s", base, status), nil).problem(http.StatusForbidden, codeForbidden, "")
 			if after := count(); before == 0 || after != before {
 				t.Errorf("%d are %s before the call, and %d after it", before, status, after)
 			}

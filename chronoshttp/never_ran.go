@@ -20,6 +20,9 @@ func countNeverRan(c *call) error {
 	if err != nil {
 		return err
 	}
+	if q.ID == "" {
+		q.Expired = cmp.Or(q.Expired, new(bool)) // as RedriveAll does
+	}
 	out, err := c.countLateRuns(q, bound)
 	if err != nil {
 		return err
@@ -28,7 +31,8 @@ func countNeverRan(c *call) error {
 	return c.send(out)
 }
 
-// countLateRuns is the dry run of RedriveAll with Query.NeverRan. It counts up to bound records.
+// countLateRuns is the dry run of RedriveAll with Query.NeverRan, except that a nil Query.Expired selects both. It counts up
+// to bound records.
 func (c *call) countLateRuns(q chronos.Query, bound int) (apijson.NeverRan, error) {
 	out := apijson.NeverRan{At: time.Now().UTC()}
 	q.NeverRan = true

@@ -231,7 +231,7 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: apijson.Changed{}, run: cancelExecutions, query: paramsOfBulkCalls, header: []param{headerRequestID, headerPosition},
 	},
 	{
-		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty",
+		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty. Canceled and terminated ones run only if status or id names them, and expired ones only with expired=true or id",
 		status: http.StatusOK, result: apijson.Changed{}, run: redriveExecutions, query: slices.Concat(paramsOfBulkCalls, []param{paramFailedSteps}),
 	},
 	{

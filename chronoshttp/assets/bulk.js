@@ -5,7 +5,7 @@ import { get, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 import { notSearchedText } from './payload_search.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
-import { expiredText, failedStepsField } from './risks.js';
+import { countNeverRan, expiredText, failedStepsField } from './risks.js';
 
 const upTo = 10_000_000; // the most that the API counts
 const idsAtMost = 10_000; // that are canceled one by one
@@ -47,15 +47,20 @@ const ofDueTimes = {
 const howOf = (action, selection) => ({ ...actions[action], unit: 'execution', ...(selection.never_ran && { ...ofDueTimes[action], unit: 'due time' }) });
 
 async function countOf(selection, action) {
-  const params = query({ ...selection, up_to: upTo });
-  if (!selection.never_ran) return (await get(`/executions:counts${params}`))[selection.stage].count;
-  const n = await get(`/executions:never-ran${params}`);
+  const params = { ...selection, up_to: upTo };
+  if (!selection.never_ran) return (await get(`/executions:counts${query(params)}`))[selection.stage].count;
+  const n = await countNeverRan(params);
   return action === 'dismiss' ? n.count - n.in_cut_ranges : n.count;
 }
 
-// isMixed reports whether a selection may have executions that the call leaves, or that the user does not expect.
+const isLeftOut = (selection) => [selection.status].flat().every((status) => leftOutStatuses.includes(status));
+
+// withoutCanceled narrows a selection to what a redrive takes: canceled work only if the filter names its status.
+const withoutCanceled = (selection) => (selection.stage === 'other' && !selection.status && !selection.never_ran ? { ...selection, status: leftOutStatuses } : selection);
+
+// isMixed reports whether a selection may have executions that the call leaves.
 const isMixed = (selection) => selection.stage === 'other' && !selection.never_ran && !(selection.owed && selection.origin)
-  && !(selection.origin === 'trigger' && leftOutStatuses.includes(selection.status));
+  && !(selection.origin === 'trigger' && isLeftOut(selection));
 
 // frozen returns a selection that nothing joins any more, so that the call changes only what the question has counted.
 async function frozen(selection, bound) {
@@ -85,10 +90,21 @@ async function cancelEach(ids, changed) {
   throw failure;
 }
 
+// changeAll makes the call. A redrive takes either expired work or the rest, so both need two calls, the older work first.
+async function changeAll(action, params, withExpired) {
+  const call = (more) => post(`/executions:${action}${query({ ...params, ...more })}`);
+  if (!withExpired || params.expired) return call();
+  const expired = await call({ expired: true });
+  if (expired.count >= params.limit) return expired;
+  const rest = await call({ limit: params.limit - expired.count }).catch((error) => { error.uncertain ||= expired.count > 0; throw error; });
+  return { ...rest, count: expired.count + rest.count };
+}
+
+const leftByRedrive = 'Canceled executions run only if the filter names their status, and due times that were skipped or missed only with the filter “never ran”.';
 const were = (n) => plural(n, 'of them was', 'of them were');
 
 async function warningsOf(selection) {
-  if (isMixed(selection)) return ['Executions that somebody has canceled run, too. Due times that were skipped or missed run only with the filter “never ran”.'];
+  if (isMixed(selection)) return [leftByRedrive];
   const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
   return lost > 0 ? [`${were(lost)} lost, and may have done the work already.`] : [];
 }
@@ -110,7 +126,7 @@ function redriveChoices(whole, dismissed) {
 async function redriveOptions(selection, total) {
   const countDismissed = async (only) => partOf(only, selection.dismissed === false ? 0 : await countOf(only));
   const [warnings, whole, dismissed] = await Promise.all([warningsOf(selection), partOf(selection, total), countDismissed({ ...selection, dismissed: true })]);
-  const mayHaveSteps = !selection.never_ran && !leftOutStatuses.includes(selection.status);
+  const mayHaveSteps = !selection.never_ran && !isLeftOut(selection);
   return {
     remarks: [...warnings, dismissed.all > 0 && `${were(dismissed.all)} dismissed.`,
       whole.expired > 0 && h('strong', null, expiredText(whole.expired, total), ' Dismiss expired work, unless you want it to run this late.')],
@@ -118,8 +134,8 @@ async function redriveOptions(selection, total) {
     fields: [whole.expired > 0 && { name: 'expired', type: 'checkbox', label: 'Also run what has expired' }, mayHaveSteps && failedStepsField].filter(Boolean),
     chosen({ choice: part = whole, expired: runsExpired, failed }) {
       const filter = { dismissed: part.dismissed ?? selection.dismissed, failed_steps: failed || undefined };
-      if (runsExpired) return { ...filter, count: part.all };
-      return { ...filter, count: part.all - part.expired, expired: false }; // also spares what expires while the dialog is open
+      if (runsExpired) return { ...filter, count: part.all, withExpired: true };
+      return { ...filter, count: part.all - part.expired, expired: false };
     },
   };
 }
@@ -138,12 +154,12 @@ export function bulkBar(after) {
   async function confirmAndRun({ action, selection: open, noun, words, payloadsHidden }) {
     const how = howOf(action, open);
     if (open.payload) say('', 'Counting the executions with this text in their payloads…');
-    const selection = await frozen({ ...open, ...how.only }, how.bound);
+    const selection = await frozen({ ...(action === 'redrive' ? withoutCanceled(open) : open), ...how.only }, how.bound);
     const listed = action === 'cancel' && await listOf(selection);
     const ids = listed && listed.items.map((x) => x.id);
     const phases = action === 'cancel' && !ids && await readPhases(selection);
     const total = ids ? ids.length : phases ? phases.count : await countOf(selection, action);
-    if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
+    if (!total) { say('', how.none || 'None of them is left.', action === 'redrive' && isMixed(selection) && ` ${leftByRedrive}`); after(); return; }
     const options = await optionsOf(action, selection, total, phases);
     if (open.payload) swap(node);
     const question = (n, name) => how.question(`${isMixed(selection) ? 'up to ' : ''}${plural(n, name)}`);
@@ -154,17 +170,17 @@ export function bulkBar(after) {
       choices: options.choices, fields: ids ? [] : [...options.fields, { name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
     if (!yes) return;
-    const { count: chosen, failed_steps: failedSteps, ...filter } = options.chosen(yes);
-    await run(action, { ...selection, ...filter }, { ids, total: chosen, note: yes.note, failedSteps, payloadsHidden });
+    const { count: chosen, failed_steps: failedSteps, withExpired, ...filter } = options.chosen(yes);
+    await run(action, { ...selection, ...filter }, { ids, total: chosen, note: yes.note, failedSteps, withExpired, payloadsHidden });
   }
 
   // run changes total executions, by their IDs if there are any, and says how that has ended.
-  async function run(action, selection, { ids, total, note, failedSteps, payloadsHidden }) {
+  async function run(action, selection, { ids, total, note, failedSteps, withExpired, payloadsHidden }) {
     const how = howOf(action, selection);
     const soFar = { count: 0 };
     const isCountable = ids || !selection.payload; // each count would search the payloads again
     const stop = showProgress(how, total, isCountable && (async () => (ids ? soFar.count : total - await countOf(selection, action))));
-    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note, failed_steps: failedSteps })}`)).finally(stop);
+    const changed = await (ids ? cancelEach(ids, soFar) : changeAll(action, { ...selection, limit: total, note, failed_steps: failedSteps }, withExpired)).finally(stop);
     if (action === 'dismiss' && selection.never_ran) changed.count = total - await countOf(selection, action); // the server counts a range once
     if (node.isConnected) await after(); // the list must not contradict the message
     const isPartial = payloadsHidden || changed.payloads_hidden;

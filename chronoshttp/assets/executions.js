@@ -10,6 +10,7 @@ import { withPayloads } from './item.js';
 import { ledger } from './ledger.js';
 import { nothingFound, searchedNote, searchingNote } from './payload_search.js';
 import { prunedNote } from './pruned.js';
+import { countNeverRan } from './risks.js';
 
 const pageSize = 50; const rowBound = 1000; const groupSize = 5;
 
@@ -141,7 +142,7 @@ export function executionsPage() {
       asked.stage === 'failed' && ask('counts', { ...selection, replaced: true }),
       asked.stage === 'failed' && !asked.owed && ask('counts', { ...selection, dismissed: true }),
       asked.group && groupNotice(asked.job, asked.group, again), trueCounts(asked),
-      asked.never_ran && ask('never-ran', selection),
+      asked.never_ran && countNeverRan(selection, signal),
     ]);
     if (signal.aborted) return; // a newer read has begun
     swap(error);

@@ -3,13 +3,14 @@
 import { count, h, plural } from './dom.js';
 import { get, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
+import { countNeverRan } from './risks.js';
 
 const most = 1000; // of the records that are counted and run at once
 
 // readOwed counts what a group owes. expired, unless it is left out, selects a part of that.
 export async function readOwed(job, group, expired) {
   const selection = { job, group, owed: true, expired, dismissed: 'false', up_to: most };
-  const [late, counts] = await Promise.all([get(`/executions:never-ran${query(selection)}`), get(`/executions:counts${query({ ...selection, stage: 'failed' })}`)]);
+  const [late, counts] = await Promise.all([countNeverRan(selection), get(`/executions:counts${query({ ...selection, stage: 'failed' })}`)]);
   return { late: late.count, failed: counts.failed.count, count: late.count + counts.failed.count, isFloor: late.count_is_floor || counts.failed.count_is_floor };
 }
 
@@ -19,7 +20,7 @@ export const owedText = ({ late, failed, isFloor }, heading = 'Not done yet') =>
 export async function runOwed(job, group, subject, paused) {
   const [owed, expired] = await Promise.all([readOwed(job, group, false), readOwed(job, group, true)]);
   if (!owed.count) { toast(expired.count ? 'All of it has expired. You can dismiss it below.' : 'No failed or missed work is left', 'warn'); return true; }
-  const redrive = async (limit, filter) => limit && (await post(`/executions:redrive${query({ job, group, owed: true, expired: false, limit, ...filter })}`)).count;
+  const redrive = async (limit, filter) => limit && (await post(`/executions:redrive${query({ job, group, owed: true, limit, ...filter })}`)).count;
   const done = await ask({
     title: 'Run the failed and missed work of this group?', confirm: 'Run failed and missed work',
     text: [h('span', null, subject), h('strong', null, owedText(owed, expired.count ? 'Not done yet, and not expired' : undefined)), 'Each runs once with its original due time, so no later repair runs it again.',

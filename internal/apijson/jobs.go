@@ -15,7 +15,7 @@ type Job struct {
 	Definition Definition `json:"definition" doc:"what the job is"`
 	State      State      `json:"state" doc:"how it stands"`
 
-	Skipped *Skipped `json:"skipped,omitempty" doc:"in the answer to a resume: what the pause has skipped. To run it, pass its times, the job and the group to executions:redrive, with never_ran=true and status=skipped"`
+	Skipped *Skipped `json:"skipped,omitempty" doc:"in the answer to a resume: what the pause has skipped. To run it, pass its times, the job and the group to executions:redrive, with never_ran=true and status=skipped. That leaves what has expired"`
 }
 
 // State is what the scheduler knows of a job.

@@ -61,6 +61,35 @@ func TestRedriveLeavesOutExpiredWork(t *testing.T) {
 	b.quiet()
 }
 
+func TestRedriveWithExpiredWorkRunsWhatItHasCounted(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	st.start(t)(failCodes)
+	b.open(st.base, "executions?stage=failed")
+	b.click("#all")
+	b.click("#dialog-expired")
+	b.confirm()
+	b.has("#bulk", "5 of 5")
+	b.quiet()
+}
+
+func TestRedriveLeavesOutCanceledWork(t *testing.T) {
+	b := newBrowser(t)
+	st := newStage(t)
+	st.start(t)(func(s *troubles.Service) {
+		s.MustPut(chronos.Job{ID: "remind", Handler: "h"})
+		s.Must(s.Cancel(s.Ctx, s.MustTrigger("remind", chronos.TriggerRequest{At: time.Now().Add(time.Hour)}).ID))
+	})
+	b.open(st.base, "executions?stage=other")
+	b.click("#all")
+	b.has("#bulk", "Canceled executions run only if the filter names their status")
+	b.open(st.base, "executions?stage=other&status=canceled")
+	b.click("#all")
+	b.confirm()
+	b.has("#bulk", "1 of 1")
+	b.quiet()
+}
+
 func TestWorkThatExpiresDuringTheQuestionStays(t *testing.T) {
 	b := newBrowser(t)
 	st := newStage(t)
