@@ -197,7 +197,7 @@ type batchResult struct {
 	Unwanted int `json:"unwanted,omitempty"`
 	// Expired is how many of the matched runs of a redrive have expired.
 	Expired int `json:"expired,omitempty"`
-	// ExpiredLeftOut is how many further runs redrive leaves out because of --unexpired.
+	// ExpiredLeftOut is how many further runs redrive leaves out, because they have expired.
 	ExpiredLeftOut int `json:"expired_left_out,omitempty"`
 	// PayloadsHidden reports whether --payload-part has left out jobs whose payloads the user may not read.
 	PayloadsHidden bool `json:"payloads_hidden,omitempty"`

@@ -15,10 +15,24 @@ func (x run) neverRan() bool {
 	return x.Origin != "trigger" && isAmong(x.Status, neverRunStatuses)
 }
 
-// countNeverRan is the server's dry run of a redrive with --never-ran.
-func (a *api) countNeverRan(ctx context.Context, query url.Values) (out apijson.NeverRan, err error) {
-	err = a.get(ctx, "/executions:never-ran?"+with(query, "up_to", strconv.Itoa(countMax)).Encode(), &out)
-	return out, err
+// countNeverRan counts the due times that --never-ran selects. The server counts either the expired ones or the others.
+func (a *api) countNeverRan(ctx context.Context, query url.Values) (sum apijson.NeverRan, err error) {
+	parts := query["expired"]
+	if len(parts) == 0 {
+		parts = []string{"false", "true"}
+	}
+	query = with(query, "up_to", strconv.Itoa(countMax))
+	for _, expired := range parts {
+		var n apijson.NeverRan
+		if err := a.get(ctx, "/executions:never-ran?"+with(query, "expired", expired).Encode(), &n); err != nil {
+			return sum, err
+		}
+		sum.Count += n.Count
+		sum.Records += n.Records
+		sum.InCutRanges += n.InCutRanges
+		sum.IsFloor = sum.IsFloor || n.IsFloor
+	}
+	return sum, nil
 }
 
 // countDueTimes lets a batch of --never-ran count due times instead of records.

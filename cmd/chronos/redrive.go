@@ -31,9 +31,9 @@ Due times that were skipped, missed or dropped run by the ID of their record, or
 with --all --never-ran. --all leaves out those that were skipped on purpose, and
 all runs of a schedule that was removed.
 
-A redrive also runs work that is past its job's Expires, and says how much.
---unexpired leaves that work out; for one run that has expired, it fails. It
-checks only now: a redriven run that has to wait can still start late.
+Work that is past its job's Expires runs only with --all --expired, or by its
+ID; --unexpired refuses that, too. Expiry is checked only now: a redriven run
+that has to wait can still start late.
 
 With --failed-steps, all failed steps run again. That is a risk: a step whose
 fallback has done the work runs too. --kept-steps selects the runs that a
@@ -44,7 +44,6 @@ With --wait, the exit code is 3 if a run does not succeed.`,
   chronos redrive orders:0d5c2e6f0b1f8000-7k2m
   chronos redrive reminders --all --since 1h --dry-run
   chronos redrive billing --all --never-ran --owed
-  chronos redrive login-codes --all --unexpired
   chronos redrive payouts --all --kept-steps --failed-steps --dry-run
   chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
@@ -76,13 +75,14 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 
 // redriveOne runs an execution again, or the newest failure of a job.
 func (c *command) redriveOne(ctx context.Context, a *api, f *redriveFlags, id string) (err error) {
-	if !isExecution(id) {
+	isNamed := isExecution(id)
+	if !isNamed {
 		if id, err = c.newestFailure(ctx, a, id); err != nil {
 			return err
 		}
 	}
 	var before, x run
-	if f.unexpired {
+	if f.unexpired || !isNamed {
 		if before, err = a.readUnexpired(ctx, id); err != nil {
 			return err
 		}
@@ -125,11 +125,7 @@ func (c *command) newestFailure(ctx context.Context, a *api, jobID string) (stri
 		return "", err
 	}
 	if len(failed) > 1 && !c.json {
-		j, err := a.jobOrZero(ctx, jobID)
-		if err != nil {
-			return "", err
-		}
-		c.warn("This is only the newest failed run. For all: chronos redrive %s --all%s --dry-run", jobID, j.unexpiredFlag())
+		c.warn("This is only the newest failed run. For all: chronos redrive %s --all --dry-run", jobID)
 	}
 	return failed[0].ID, nil
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 )
 
-// A person may follow advice hours after it was printed. So each redrive that the command advises for a job with Expires
-// has --unexpired.
+// A person may follow advice hours after it was printed. So if a job has Expires, each redrive by ID that the command
+// advises has --unexpired.
 
-// unexpiredFlag is what a redrive needs so that it runs nothing that has expired.
+// unexpiredFlag is what a redrive by ID needs so that it runs nothing that has expired.
 const unexpiredFlag = " --unexpired"
 
 func (j job) expires() bool { return j.Definition.Expires != 0 }
@@ -61,6 +61,8 @@ func (r runRepair) advice(opening, target, flags string) string {
 		return "it has expired, so give it up: chronos dismiss " + r.run.ID
 	case r.run.KeptSteps:
 		return afterKeptSteps + "chronos redrive " + r.run.ID + r.job.unexpiredFlag() + " --failed-steps" + flags
+	case isExecution(target):
+		flags = r.job.unexpiredFlag() + flags
 	}
-	return opening + "chronos redrive " + target + r.job.unexpiredFlag() + flags
+	return opening + "chronos redrive " + target + flags
 }

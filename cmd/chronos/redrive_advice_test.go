@@ -56,7 +56,7 @@ func TestOwnAdviceRunsNothingThatHasExpired(t *testing.T) {
 				var early []string
 				for _, question := range row.questions {
 					question = strings.ReplaceAll(question, "ID", id)
-					own.says(exitDone, question, "--unexpired", "!chronos dismiss")
+					own.says(exitDone, question, "chronos redrive", "!chronos dismiss")
 					early = append(early, own.advice(question)...)
 				}
 				l.s.Pass(2 * time.Hour)
@@ -76,7 +76,7 @@ func TestOwnAdviceRunsNothingThatHasExpired(t *testing.T) {
 func TestOwnAdviceForTheFailuresOfAPausedJob(t *testing.T) {
 	inLogins(t, chronos.Job{PauseAfterFailures: 5}, func(l *logins) {
 		l.failOldAndNew()
-		const redrive = "redrive codes --all --since 24h --unexpired --dry-run"
+		const redrive = "redrive codes --all --since 24h --dry-run"
 		l.says(exitDone, "why codes", "A failure paused job", "5 failures of the last 24 hours", "chronos "+redrive)
 		l.says(exitDone, redrive, "2 runs are selected", "3 runs are left out, because that work has expired", "chronos dismiss")
 		l.follow(l.advice("why codes"))
@@ -121,8 +121,8 @@ func TestAdviceAfterAPause(t *testing.T) {
 		sent  int
 		says  []string
 	}{
-		"in time":             {pause: 40 * time.Minute, sent: 1, says: []string{"--unexpired", "!chronos dismiss"}},
-		"followed late":       {pause: 40 * time.Minute, later: 2 * time.Hour, says: []string{"--unexpired"}},
+		"in time":             {pause: 40 * time.Minute, sent: 1, says: []string{"chronos redrive", "!chronos dismiss"}},
+		"followed late":       {pause: 40 * time.Minute, later: 2 * time.Hour, says: []string{"chronos redrive"}},
 		"expired":             {pause: 2 * time.Hour, says: []string{"chronos dismiss", "!chronos redrive"}},
 		"owed":                {pause: 2 * time.Hour, sent: 1, job: chronos.Job{Misfire: chronos.MisfireAll}, says: []string{"!chronos dismiss"}},
 		"holiday":             {pause: 40 * time.Minute, group: "ann", sent: 1, says: []string{"--unexpired"}},

@@ -59,6 +59,9 @@ func (c *command) redriveAll(ctx context.Context, a *api, f *redriveFlags, query
 
 // selectRedrivable returns the batch that a redrive makes of a query.
 func (c *command) selectRedrivable(ctx context.Context, a *api, query url.Values) (batch, error) {
+	if !query.Has("expired") { // the default of a redrive, but not of the counts and lists
+		query = with(query, "expired", "false")
+	}
 	b, err := c.selectBatch(ctx, a, query, unsuccessful)
 	if err != nil {
 		return b, err
@@ -149,7 +152,7 @@ func (c *command) reportLeftOut(b batch) (err error) {
 		err = c.paragraph(runsAre(b.unwanted)+" left out: skipped on purpose, backfilled, or of a schedule that is gone or has ended. To run one anyway, name its ID from: chronos runs -v", "")
 	}
 	if err == nil && b.expiredLeftOut > 0 {
-		err = c.paragraph(runsAre(b.expiredLeftOut)+` left out, because that work has expired. To give it up, use "chronos dismiss" with the same selection, and --expired in place of --unexpired.`, "")
+		err = c.paragraph(runsAre(b.expiredLeftOut)+` left out, because that work has expired. --expired selects such runs: to give them up with "chronos dismiss", or to run them anyway.`, "")
 	}
 	return err
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// A redrive ignores Job.Expires. So the command says what of its selection has expired, and --unexpired leaves that out.
+// Work that is past Job.Expires runs again only by its ID, or with --all --expired.
 
-// countExpired counts the expired runs of a batch, or with --unexpired those that it leaves out.
+// countExpired counts the expired runs that a batch leaves out, or with --expired those that it has.
 func (a *api) countExpired(ctx context.Context, b *batch) error {
 	n, err := a.countSelected(ctx, with(b.query, "expired", "true"))
 	if b.query.Get("expired") == "false" {
@@ -27,7 +27,7 @@ func (c *command) reportExpired(n int) error {
 	if n == 1 {
 		verb = "has"
 	}
-	return c.paragraph(fmt.Sprintf("%d of the selected runs %s expired. A redrive runs expired work, too, unless you add --unexpired.", n, verb), "")
+	return c.paragraph(fmt.Sprintf("%d of the selected runs %s expired.", n, verb), "")
 }
 
 // reportExpiredRun is reportExpired for a single run.
@@ -35,7 +35,7 @@ func (c *command) reportExpiredRun(x run) error {
 	if c.json || !x.Expired {
 		return nil
 	}
-	return c.paragraph("This run has expired. A redrive runs expired work, too, unless you add --unexpired.", "")
+	return c.paragraph("This run has expired. A redrive by its ID runs it anyway, unless you add --unexpired.", "")
 }
 
 // readUnexpired reads a run, and returns an error if it has expired.
@@ -47,7 +47,7 @@ func (a *api) readUnexpired(ctx context.Context, id string) (x run, err error) {
 	if a.hasPausedItsGroup(ctx, x) { // a dismissal leaves the pause
 		advice += "\nthen let its group go on: " + groupCommand("resume", x.Job, x.Group)
 	}
-	return x, fmt.Errorf("the run has expired, so nothing was redriven\n%s", advice)
+	return x, fmt.Errorf("the run has expired, so nothing was redriven; it runs only by its ID, without --unexpired\n%s", advice)
 }
 
 // hasPausedItsGroup reports whether a run's group is known to wait for the repair of that run.

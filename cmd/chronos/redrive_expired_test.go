@@ -103,7 +103,7 @@ func TestSelectionByExpiry(t *testing.T) {
 	})
 }
 
-func TestRedriveSaysHowMuchHasExpired(t *testing.T) {
+func TestRedriveLeavesWhatHasExpired(t *testing.T) {
 	inLogins(t, chronos.Job{}, func(l *logins) {
 		l.request(1, "new")
 		l.says(exitDone, "redrive codes --all --dry-run", "!expired")
@@ -111,10 +111,12 @@ func TestRedriveSaysHowMuchHasExpired(t *testing.T) {
 		l.says(exitDone, "redrive codes --all --unexpired --dry-run", "!expired")
 		l.says(exitDone, "dismiss codes --all")
 		l.failOldAndNew()
-		l.says(exitDone, "redrive codes --all --dry-run", "5 runs are selected", "3 of the selected runs have expired", "--unexpired")
-		l.says(exitDone, "redrive codes --all --dry-run --json", `"matched":5`, `"expired":3`)
-		l.says(exitDone, "redrive codes --all --group old0 --json", `"changed":1`, `"expired":1`)
-		l.says(exitDone, "redrive codes --all", "4 runs are redriven", "2 of the selected runs have expired", "--unexpired")
+		l.says(exitDone, "redrive codes --all --dry-run", "2 runs are selected", "3 runs are left out, because that work has expired")
+		l.says(exitDone, "redrive codes --all --dry-run --json", `"matched":2`, `"expired_left_out":3`)
+		l.says(exitDone, "redrive codes --all", "2 runs are redriven", "3 runs are left out")
+		l.hasSent("new", "new")
+		l.says(exitDone, "redrive codes --all --expired --group old0 --json", `"changed":1`, `"expired":1`)
+		l.says(exitDone, "redrive codes --all --expired", "2 runs are redriven", "2 of the selected runs have expired")
 		l.hasSent("new", "new", "old", "old", "old")
 	})
 }
@@ -124,7 +126,9 @@ func TestRedriveCountsExpiredDueTimes(t *testing.T) {
 		l.says(exitDone, "pause codes")
 		l.s.Pass(5 * time.Hour)
 		l.says(exitDone, "resume codes")
-		l.says(exitDone, "redrive codes --all --never-ran --dry-run", "5 runs are selected", "of the selected runs have expired")
+		l.says(exitDone, "redrive codes --all --never-ran --dry-run", "0 runs are selected", "5 runs are left out")
+		l.says(exitDone, "redrive codes --all --never-ran --expired --dry-run", "5 runs are selected")
+		l.says(exitDone, "dismiss codes --all --never-ran --dry-run", "5 runs are selected")
 	})
 }
 
@@ -148,13 +152,19 @@ func TestRedriveOfOneExpiredRun(t *testing.T) {
 		}
 		l.says(exitDone, "redrive "+newID+" --dry-run", "!expired")
 		l.says(exitDone, "redrive "+newID+" --unexpired --wait", "succeeded", "!expired")
-		l.says(exitDone, "redrive codes --unexpired --wait", "succeeded", "chronos redrive codes --all --unexpired --dry-run")
-		l.says(exitFailed, "redrive codes --unexpired", "chronos dismiss "+oldID)
+		l.says(exitDone, "redrive codes --wait", "succeeded", "chronos redrive codes --all --dry-run")
+		l.says(exitFailed, "redrive codes", "only by its ID", "chronos dismiss "+oldID)
 		l.hasSent("new", "new")
 		l.says(exitDone, "redrive "+oldID+" --dry-run", "This run has expired", "--unexpired")
 		l.says(exitDone, "redrive "+oldID+" --dry-run --json", `"expired":true`)
 		l.says(exitDone, "redrive "+oldID, "runs again", "This run has expired", "--unexpired")
-		l.says(exitDone, "redrive codes --wait --json", `"status":"succeeded"`, `"expired":true`)
+		l.s.Pass(time.Minute)
+		var other string
+		for x, err := range l.s.Executions(l.s.Ctx, chronos.Query{Stage: chronos.StageFailed, Limit: 1}) {
+			l.s.Must(err)
+			other = x.ID
+		}
+		l.says(exitDone, "redrive "+other+" --wait --json", `"status":"succeeded"`, `"expired":true`)
 		l.hasSent("new", "new", "old", "old")
 	})
 }

@@ -157,7 +157,7 @@ func (a *api) repairsOfSkipped(ctx context.Context, pauses []skipped) (redrives,
 		// The resume is done, so a failed count is no error. The redrive is safe without it.
 		expired, _ := a.countNeverRan(ctx, with(s.query(), "expired", "true"))
 		if expired.Count < s.Count || s.IsFloor {
-			redrives = append(redrives, s.command("redrive")+unexpiredFlag)
+			redrives = append(redrives, s.command("redrive"))
 		}
 		if expired.Count > 0 {
 			dismissals = append(dismissals, s.command("dismiss")+" --expired")

@@ -119,11 +119,11 @@ func haveRunAgain(s *troubles.Service, settled map[string]int) (ids []string) {
 }
 
 // This is the control of TestEachPrintedRepairEndsItsFinding.
-func TestAPlainRedriveOfExpiredWorkIsHarm(t *testing.T) {
+func TestARedriveOfExpiredWorkIsHarm(t *testing.T) {
 	inLogins(t, chronos.Job{}, func(l *logins) {
 		l.failOldAndNew()
 		settled := settledRuns(l.s)
-		l.says(exitDone, "redrive codes --all")
+		l.says(exitDone, "redrive codes --all --expired")
 		if harmed := haveRunAgain(l.s, settled); len(harmed) != 3 {
 			l.t.Errorf("it has run %q, want the three expired codes", harmed)
 		}

@@ -84,7 +84,7 @@ func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	}
 	advice := noAdvice
 	if !e.programStopped { // the dry run says what has expired
-		advice = afterFix + "chronos redrive " + e.job.ID + " --all --since 24h" + e.job.unexpiredFlag() + " --dry-run"
+		advice = afterFix + "chronos redrive " + e.job.ID + " --all --since 24h --dry-run"
 	}
 	verb := "are"
 	if e.job.State.Unrepaired == 1 {
