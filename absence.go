@@ -95,9 +95,6 @@ func (s *Scheduler) warnOfSkippedAbsence(put *raftfsm.Put, count uint64) {
 	to := timeFrom(skipped.To).Format(time.RFC3339Nano)
 	command := fmt.Sprintf("chronos redrive %s --all --never-ran --status skipped --due-from %s --due-to %s", put.Job, from, to)
 	advice := "if they must run, call RedriveAll with this Job, From and To, NeverRan and StatusSkipped, or: " + command
-	if put.GetDefinition().GetExpires() > 0 { // RedriveAll ignores that
-		advice = "if they must run: " + command + " --unexpired"
-	}
 	s.log.Warn("chronos: a job has returned to the program; skipped the due times of its absence",
 		"job", put.Job, "count", count, "from", from, "to", to, "advice", advice)
 }

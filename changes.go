@@ -341,8 +341,8 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	add(q.NeverRan, "never ran")
 	add(q.Owed, "owed")
 	add(q.Expired != nil && *q.Expired, "expired")
-	add(q.Expired != nil && !*q.Expired, "not expired")
-	add(q.Wanted && kind != store.NotableKind_NOTABLE_REDRIVEN, "wanted") // each redrive adds it
+	add(q.Expired != nil && !*q.Expired && kind != store.NotableKind_NOTABLE_REDRIVEN, "not expired") // the default of a redrive
+	add(q.Wanted && kind != store.NotableKind_NOTABLE_REDRIVEN, "wanted")                             // each redrive adds it
 	add(q.AwaitsRetry && kind != store.NotableKind_NOTABLE_RETRIED, "awaiting a retry")
 	add(q.KeptSteps, "with kept steps")
 	add(q.Stage != "", "stage "+string(q.Stage))

@@ -260,7 +260,8 @@ type Query struct {
 	// Replaced selects by whether a later item with TriggerRequest.Replace has taken an execution's place.
 	Replaced *bool
 	// Expired selects by whether a redrive would run an execution too late: it has ended without success, and is past its
-	// job's Expires. A backfill, and a due time of a job that must run each one, never count as expired.
+	// job's Expires. A backfill, and a due time of a job that must run each one, never count as expired. RedriveAll takes
+	// nil as false.
 	Expired *bool
 	// AwaitsRetry selects the executions that wait for the time of a further attempt, which are those that RetryNow changes.
 	AwaitsRetry bool

@@ -7,13 +7,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A redrive ignores Job.Expires, and keeps the errors of failed steps. So the advice to redrive depends on the executions.
-// People follow it hours after it was printed, which is why its commands have filters, and no list of what is safe now.
+// A redrive by ID ignores Job.Expires, a bulk redrive leaves expired work, and both keep the errors of failed steps. So the
+// advice to redrive depends on the executions. People follow it hours after it was printed, which is why its commands have
+// filters, and no list of what is safe now.
 
 // risks says what a plain redrive would do to some executions. Each execution sets exactly one of the first three fields.
 type risks struct {
 	hasPlain     bool // nothing speaks against it
-	hasExpired   bool // it would run them too late
+	hasExpired   bool // they are too late to run
 	hasKeptSteps bool // it has already failed for them, and would fail again
 	mayExpire    bool // a job of theirs has Expires
 }
@@ -80,7 +81,7 @@ const pastExpires = "the work is past Job.Expires"
 // redrive returns the commands that run what has not expired.
 func (r repair) redrive() string {
 	plain := "chronos redrive " + r.selected
-	if r.mayExpire {
+	if r.mayExpire && r.isOne {
 		plain += " --unexpired"
 	}
 	const risk = "a redrive has kept the errors of failed steps; to repeat those steps, even if a fallback has done their work: "

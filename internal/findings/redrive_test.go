@@ -27,9 +27,9 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 		j.item(0).fail(0)
 		j.item(hour).fail(0)
 		s.want(hour, "failing job").selects("expired=false").
-			advises("fix the cause, then: chronos redrive job --all --unexpired; or accept it: chronos dismiss job --all --owed").omits("--expired")
+			advises("fix the cause, then: chronos redrive job --all; or accept it: chronos dismiss job --all --owed").omits("--expired")
 		s.want(hour+1, "failing job").selects("expired=false").omits("or accept").
-			advises("chronos redrive job --all --unexpired; then accept what is past Job.Expires: chronos dismiss job --all --owed --expired")
+			advises("chronos redrive job --all; then accept what is past Job.Expires: chronos dismiss job --all --owed --expired")
 		s.want(3*hour, "failing job").selects("expired=true").omits("redrive").
 			advises("fix the cause; the work is past Job.Expires, so accept its loss: chronos dismiss job --all --owed --expired")
 	})
@@ -69,7 +69,7 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 		j.items(100, day+hour).succeed(0)
 		j.items(100, 2*day).succeed(0)
 		s.want(3*day, "failing job").omits("--expired")
-		s.want(3*day+1, "failing job").advises("--unexpired").advises("--expired")
+		s.want(3*day+1, "failing job").advises("chronos redrive").advises("--expired")
 		s.want(5*day, "failing job").omits("redrive")
 	})
 	rule(t, "the last run", func(s *state) {
@@ -93,18 +93,18 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 	})
 	rule(t, "so is an owed due time", func(s *state) {
 		s.job("job", &def{Schedule: "@daily", Expires: int64(hour), Misfire: store.Misfire_MISFIRE_ALL}).run(0).expire().owe()
-		s.want(90*minute, "dropped job (warning)").advises("chronos redrive job --all --never-ran --owed --unexpired;")
+		s.want(90*minute, "dropped job (warning)").advises("chronos redrive job --all --never-ran --owed;")
 	})
 	rule(t, "a due time that is not owed", func(s *state) {
 		j := s.job("job", &def{Schedule: "@daily", Expires: int64(hour)})
 		j.run(0).miss(store.Reason_REASON_DEADLINE)
 		j.pauseForAMonth(0)
-		s.want(hour, "dropped job (warning)").advises("after the pause: chronos redrive job --all --never-ran --owed --unexpired;")
+		s.want(hour, "dropped job (warning)").advises("after the pause: chronos redrive job --all --never-ran --owed;")
 		s.want(hour+1, "dropped job (warning)").selects("expired=true").omits("redrive").omits("pause")
 	})
 	rule(t, "a skipped item", func(s *state) {
 		expiring(s).item(0).skip()
-		s.want(hour, "dropped job (warning)").advises("chronos redrive").advises("--unexpired")
+		s.want(hour, "dropped job (warning)").advises("chronos redrive")
 		s.want(hour+1, "dropped job (warning)").advises("the work is past").omits("redrive")
 	})
 	rule(t, "a failure that has paused its group", func(s *state) {
@@ -129,9 +129,9 @@ func TestAdviceRunsNoExpiredWork(t *testing.T) {
 		}
 		s.want(2*hour, "failing job0").selects("all")
 		s.change(func() { expiring(s) }) // it may fail before somebody follows the advice
-		s.want(minute, "failing job0").selects("expired=false").advises("--unexpired")
+		s.want(minute, "failing job0").selects("expired=false")
 		s.change(func() { s.jobs[separateMax].record.Definition.Expires = int64(second) })
-		s.want(minute, "failing job0").advises("--unexpired; then accept what is past Job.Expires: chronos dismiss --kind h")
+		s.want(minute, "failing job0").advises("; then accept what is past Job.Expires: chronos dismiss --kind h")
 	})
 }
 
@@ -178,7 +178,7 @@ func TestAdviceAboutFailedSteps(t *testing.T) {
 	})
 	rule(t, "work that expires", func(s *state) {
 		failTwice(s, expiring(s).item(0))
-		s.want(hour, "failing job").selects("expired=false with kept steps").advises("--all --unexpired --kept-steps --failed-steps")
+		s.want(hour, "failing job").selects("expired=false with kept steps").advises("--all --kept-steps --failed-steps")
 		s.want(hour+1, "failing job").selects("expired=true").omits("redrive")
 	})
 }

@@ -136,18 +136,14 @@ func TestWhenTheAbsenceOfAWorkerIsAnOutage(t *testing.T) {
 	}
 }
 
-func TestAdviceAfterAnAbsenceSparesExpiredWork(t *testing.T) {
-	for _, expires := range []time.Duration{0, time.Hour} {
-		t.Run(expires.String(), func(t *testing.T) {
-			inTiers(t, chronos.Job{Schedule: chronos.Cron("4 0 * * *"), Expires: expires}, func(s *tieredService) {
-				s.play("open define run kill forget 00:05:00 open define run 00:05:30")
-				s.want(0, 1)
-				if log := s.log.String(); strings.Contains(log, " --unexpired") != (expires > 0) || strings.Contains(log, "call RedriveAll with this Job") != (expires == 0) {
-					s.T.Errorf("the log is:\n%s", log)
-				}
-			})
-		})
-	}
+func TestAdviceAfterAnAbsenceNamesRedriveAll(t *testing.T) {
+	inTiers(t, chronos.Job{Schedule: chronos.Cron("4 0 * * *"), Expires: time.Hour}, func(s *tieredService) {
+		s.play("open define run kill forget 00:05:00 open define run 00:05:30")
+		s.want(0, 1)
+		if log := s.log.String(); !strings.Contains(log, "call RedriveAll with this Job") {
+			s.T.Errorf("the log is:\n%s", log)
+		}
+	})
 }
 
 // A paused job stays for ten minutes after its node has gone, so the worker is down from 00:00 to 00:14:30.

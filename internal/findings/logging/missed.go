@@ -166,7 +166,7 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 		names = append(names, j.job)
 	}
 	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names,
-		"advice", "if you need due times that do not run late, call RedriveAll with Query.NeverRan, which ignores Job.Expires")...)
+		"advice", "if you need due times that do not run late, call RedriveAll with Query.NeverRan")...)
 	for _, j := range jobs {
 		for _, field := range slices.Sorted(maps.Keys(j.leftOut)) {
 			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with RedriveAll and Query.NeverRan", oneEvent,

@@ -35,7 +35,7 @@ func TestRepairOfFailuresSparesExpiredWork(t *testing.T) {
 	for _, expires := range []int64{0, 1} {
 		u, err := usageBesideLedger(nil, "code", &store.Job{Definition: &store.Definition{Expires: expires}}, &store.Schedule{})
 		u.Parts[Failed] = 1
-		if _, repair := u.Describe(); err != nil || strings.Contains(repair, "chronos redrive code --all --unexpired") != (expires > 0) {
+		if _, repair := u.Describe(); err != nil || strings.Contains(repair, "past Job.Expires") != (expires > 0) {
 			t.Errorf("with Expires %d, the repair is %q: %v", expires, repair, err)
 		}
 	}

@@ -10,7 +10,7 @@ func (u Usage) Describe() (what, repair string) {
 	case main == Delayed:
 		return "delayed or sleeping items", "enlarge the volume, or enqueue these items later or with smaller payloads"
 	case main == Failed && u.MayExpire:
-		return "failed executions", "mend the cause and run: chronos redrive " + u.Job + " --all --unexpired; for those that are past Job.Expires, shorten Retention.Age"
+		return "failed executions", "mend the cause and run: chronos redrive " + u.Job + " --all; for those that are past Job.Expires, shorten Retention.Age"
 	case main == Failed:
 		return "failed executions", "mend the cause and run: chronos redrive " + u.Job + " --all"
 	case main == Versions:
