@@ -53,11 +53,11 @@ func TestFilterExpired(t *testing.T) {
 func TestRepairByExpiry(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		expired, fresh := r.failCodes("code")
-		equal(t, "redriven", r.changed("/executions:redrive?job=code&expired=false"), 2)
+		equal(t, "redriven", r.changed("/executions:redrive?job=code"), 2)
 		r.pass(time.Second)
 		equal(t, "attempts", [2]int{r.executionOf(expired).Attempt, r.executionOf(fresh).Attempt}, [2]int{1, 2})
 
-		equal(t, "redriven without the filter", r.changed("/executions:redrive?job=code"), 5)
+		equal(t, "redriven on request", r.changed("/executions:redrive?job=code&expired=true"), 3)
 		r.pass(time.Second)
 		equal(t, "attempts of the expired one", r.executionOf(expired).Attempt, 2)
 
@@ -84,7 +84,8 @@ func TestOwedWorkNeverExpires(t *testing.T) {
 		equal(t, "other bills", counts("job=bill&expired=false"), [2]int{1, 2})
 		equal(t, "expired polls", counts("job=poll&expired=true"), [2]int{1, 2})
 		equal(t, "other polls", counts("job=poll&expired=false"), [2]int{0, 0})
-		equal(t, "due times that run", r.changed("/executions:redrive?never_ran=true&expired=false"), 2)
+		equal(t, "the dry run", decode[apijson.NeverRan](r.get(base+"/executions:never-ran")).Count, 2)
+		equal(t, "due times that run", r.changed("/executions:redrive?never_ran=true"), 2)
 	})
 }
 

@@ -38,7 +38,7 @@ func TestKeepLevel(t *testing.T) {
 			{"POST", "/jobs/a:trigger", `{"at": "2000-01-02T00:00:00Z"}`, nil},
 			{"POST", "/jobs/a:trigger-all", `{"triggers": [{}, {"group": "g"}]}`, nil},
 			{"POST", "/jobs/a:backfill", `{"from": "1999-12-30T00:00:00Z", "to": "2000-01-01T00:00:00Z", "overlap": "queue"}`, nil},
-			{"POST", "/executions:redrive?job=a", "", nil},
+			{"POST", "/executions:redrive?job=a&status=canceled", "", nil},
 			{"POST", "/jobs/a:pause-group", `{"group": "g"}`, nil},
 			{"POST", "/jobs/a:schedule", `{"group": "g", "schedule": "@daily"}`, nil},
 			{"POST", "/jobs/a:schedule-all", `{"schedules": [{"group": "g", "schedule": "@daily"}]}`, nil},
