@@ -13,12 +13,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Pause stops a job until [Scheduler.Resume]: its due times are skipped, and the items of a [Queue] wait. Running
-// attempts finish. The note, at most 1 KiB, says why.
+// Pause stops a job until [Scheduler.Resume]: its due times are skipped, and its items and retries wait. Running attempts
+// finish. The note, at most 1 KiB, says why.
 //
-// In general, the pause holds the executions that have not started if they have a time (TriggerRequest.At) or a group,
-// follow another job, or are items of a job with Parallel. It also holds executions that wake from a [Sleep]. Other
-// executions continue, and other items still run. To hold everything, call [Scheduler.PauseWith] with HoldAll.
+// To let you try a repair, three things still start, for one attempt: a run by hand (see [Scheduler.Trigger]), a backfill,
+// and a [Scheduler.Redrive] by ID. The redrive waits, too, if its execution has a Group or At, follows another job, or is an
+// item of a job with Parallel. Time in the pause does not count toward Retry.MaxElapsed.
 //
 // The due times that no later run makes up for are not skipped: those of MisfireAll and of At, also in the schedules of
 // groups. They wait, like the results that the job follows, and run when the pause ends. See [Scheduler.Resume].
@@ -39,9 +39,8 @@ type PauseOptions struct {
 	// shortens only one that the same actor (WithActor) has asked for. Without an actor, it shortens none. If the job
 	// pauses itself (Job.PauseOnFailure), it stays paused until Resume. JobState describes the pause that ends last.
 	Until time.Time
-	// HoldAll lets no attempt of the job start: items without a time or group, backfills and retries wait, too. Running
-	// attempts continue. Trigger still accepts work, and the overlap policy skips no held item. The hold lasts until the
-	// pause ends, even if the job is paused again without it.
+	// HoldAll lets no attempt of the job start: runs by hand, backfills and single redrives wait, too. The hold lasts until
+	// the pause ends, even if the job is paused again without it.
 	HoldAll bool
 	// Note says why. At most 1 KiB.
 	Note string

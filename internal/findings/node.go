@@ -98,8 +98,8 @@ func (l *look) checkNode() {
 const (
 	oldRulesText = "Until the feature level rises, the previous release's rules apply: a pause lets retries and some items start, " +
 		"skips runs that must not be lost, and can be shortened by another actor; a busy job can skip items, and an item or an " +
-		"interrupted run can make a due time skip; a sleeping item holds up others; StartDeadline ends backfills; and AfterFailure " +
-		"misses items that expire unstarted."
+		"interrupted run can make a due time skip; a sleeping item holds up others; StartDeadline ends backfills; AfterFailure " +
+		"misses items that expire unstarted; and retention can remove a group's last success, and forgets its limits in a cluster."
 	oldRulesRepair = "wait until all nodes have run this release for seven days; or, if you will not go back, call RaiseLevel or run: chronos raise-level"
 )
 

@@ -224,6 +224,9 @@ func (m *model) advance(now time.Time) {
 		if x.state == ready && x.started && m.jobs[x.job].paused && x.group == "" && !x.inBacklog {
 			x.outOfTurn = true
 		}
+		if x.state == ready && x.outOfTurn && !m.jobs[x.job].paused && m.joinsBacklog(x) {
+			x.inBacklog = true
+		}
 	}
 	m.expire(now)
 }

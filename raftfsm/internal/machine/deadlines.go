@@ -57,6 +57,21 @@ func (e *entry) discountPauses(job *jobState, x *store.Execution) {
 	}
 }
 
+// restartRetryDeadlines begins the sweep that finds the executions which have begun to wait without a retry deadline,
+// because the job was paused.
+func (e *entry) restartRetryDeadlines(job *jobState) error {
+	mayHaveAny := job.definitionOrNil().GetRetry().GetMaxElapsed() > 0 && job.state.Active+job.state.ActiveGrouped > 0
+	if !mayHaveAny || !e.follows(pausesStopRetryDeadline) {
+		return nil
+	}
+	return e.saveSweep(job.id, e.restartedSweep(job))
+}
+
+// lacksRetryDeadline reports whether the sweep of restartRetryDeadlines has to give x its deadline.
+func (e *entry) lacksRetryDeadline(job *jobState, x *store.Execution) bool {
+	return job.state.PausedFor > 0 && canMissDeadline(x.Wait) && x.DeadlineAt == never && e.retryDeadlineOf(job, x) != never
+}
+
 // deadlineOf returns the last time for the next attempt of an execution, or never.
 func (e *entry) deadlineOf(job *jobState, x *store.Execution) int64 {
 	return cmp.Or(e.startDeadlineOf(job, x), e.retryDeadlineOf(job, x))

@@ -173,6 +173,9 @@ func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error
 	if err := e.clearPause(job); err != nil {
 		return nil, err
 	}
+	if err := e.restartRetryDeadlines(job); err != nil {
+		return nil, err
+	}
 	if err := e.restartSchedule(job, c.NextDue); err != nil {
 		return nil, err
 	}

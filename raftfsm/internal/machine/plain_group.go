@@ -51,7 +51,7 @@ func (e *entry) belongsInPlainGroup(job *jobState, x *store.Execution) (bool, er
 // movesToPlainGroup reports whether an execution that waits for others of its job belongs in the plain group instead,
 // because an edit has added Job.Parallel.
 func (e *entry) movesToPlainGroup(job *jobState, x *store.Execution) (bool, error) {
-	if store.HasStarted(x) {
+	if store.HasStarted(x) && !e.follows(sleepersGiveUpTurn) { // at most one has started then
 		return false, nil
 	}
 	return e.belongsInPlainGroup(job, x)
@@ -66,7 +66,17 @@ func (e *entry) moveToPlainGroup(job *jobState, exec string, x *store.Execution)
 		}
 	}
 	x.InPlainGroup = true
-	return e.joinGroup(job, exec, x)
+	if !store.HasStarted(x) {
+		return e.joinGroup(job, exec, x)
+	}
+	err := e.changeGroup(job, x, func(g groupState) error {
+		x.GroupPosition = e.takePosition(g)
+		return e.activateInGroup(job, g, exec, x)
+	})
+	if err != nil {
+		return err
+	}
+	return e.waitInGroup(job, exec, x)
 }
 
 // joinPlainGroup puts a new or redriven execution into the plain group. If older triggers have yet to move there,

@@ -14,6 +14,8 @@ import (
 // log entry, the job gets a sweep: a record that says what is left to do. Each entry then takes one step
 // through the active index.
 //
+// A resume also uses a sweep, to have the planner watch the retry deadlines again.
+//
 // The change counts from its own entry on. An execution whose turn comes before the sweep has reached it is moved or
 // ended then. Only an execution that a resume releases can start before the sweep preempts it.
 
@@ -155,9 +157,13 @@ func (e *entry) visitInSweep(id, exec string) error {
 		return nil
 	}
 	change := e.requeue
-	if e.isPreempted(job, x) {
+	switch {
+	case e.isPreempted(job, x):
 		change = e.endPreempted
-	} else if !e.awaitsSweep(job, x) {
+	case e.awaitsSweep(job, x):
+	case e.lacksRetryDeadline(job, x):
+		return e.moveDeadline(job, exec, x, e.retryDeadlineOf(job, x))
+	default:
 		return nil
 	}
 	step := func() error {
