@@ -115,9 +115,9 @@ func (r *Runner) hasOpenErrors() bool {
 func (r *Runner) addSleep(sleep *store.Step) error {
 	if r.skipsLastSleep() {
 		// The handler names its sleep anew in each attempt, so none of its calls comes after a stored sleep. It would wait
-		// forever for a step whose error is final, unless a fallback has let it go on.
+		// forever for a step whose error is final.
 		for _, f := range r.failing {
-			if f.isPlain && f.newest != nil && f.newest.call >= r.lastResult {
+			if f.isPlain && f.newest != nil {
 				r.reopen(f)
 			}
 		}
@@ -166,8 +166,9 @@ func (r *Runner) makeErrorsFinal(sleep string) error {
 	return nil
 }
 
-// reopenReturned lets the next attempt repeat the steps whose final errors the handler has returned. If saving fails, that
-// attempt ends in the same way, and saves it.
+// reopenReturned lets the next attempt repeat the steps whose final errors the handler has returned, and those after
+// which no step has given a result, so that none was a fallback. If saving fails, that attempt ends in the same way, and
+// saves it.
 func (r *Runner) reopenReturned(err error) {
 	r.mu.Lock()
 	var final []failingStep
@@ -176,7 +177,7 @@ func (r *Runner) reopenReturned(err error) {
 			final = append(final, *f)
 		}
 	}
-	stop := r.stop
+	stop, lastResult := r.stop, r.lastResult
 	r.mu.Unlock()
 	if len(final) == 0 {
 		return
@@ -189,7 +190,7 @@ func (r *Runner) reopenReturned(err error) {
 		text := fmt.Sprint(err)
 		isReturned = func(e *stepError) bool { return strings.Contains(text, e.text) }
 	}
-	final = slices.DeleteFunc(final, func(f failingStep) bool { return !isReturned(f.newest) })
+	final = slices.DeleteFunc(final, func(f failingStep) bool { return f.newest.call < lastResult && !isReturned(f.newest) })
 	if len(final) == 0 {
 		return
 	}

@@ -49,6 +49,9 @@ func (r *Runner) add(step *store.Step) error {
 			storederr.Shorten(step.Error)
 		}
 	}
+	if sizeWithStep() > maxBytes {
+		r.dropTextsOfFinalErrors()
+	}
 	size := sizeWithStep()
 	if size > maxBytes {
 		return r.mistake(step.Name, "cannot be saved: with it, the steps have %d bytes, and at most %d are allowed; "+
@@ -96,6 +99,18 @@ func (r *Runner) shortenErrors() {
 	for _, step := range r.saved.List {
 		if step.Error != nil {
 			storederr.Shorten(step.Error)
+			r.noteChange(step)
+		}
+	}
+}
+
+// dropTextsOfFinalErrors makes more room. A handler that goes on after any number of errors has not asked to store them, so
+// they must not fail it. errors.Is still matches them.
+func (r *Runner) dropTextsOfFinalErrors() {
+	for _, step := range r.saved.List {
+		if step.GetError().GetSleep() != "" {
+			step.Error.Text = "failed before a sleep"
+			step.Error.Values = nil
 			r.noteChange(step)
 		}
 	}
