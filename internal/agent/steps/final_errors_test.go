@@ -131,13 +131,13 @@ func TestSleepMakesErrorsFinal(t *testing.T) {
 			}
 			return nil
 		}, []string{"check", "check", "check", "check"}},
-		"such a poll after a fallback": {func(x *execution) error {
+		"such a poll after another step, which may be no fallback": {func(x *execution) error {
 			x.pay()
 			if x.Attempt.Number < 4 {
 				return x.nap("poll", x.Attempt.Number)
 			}
 			return nil
-		}, []string{"card", "wallet"}},
+		}, []string{"card", "wallet", "card"}},
 		"RetryAfter": {func(x *execution) error {
 			_, _ = x.step("card", dispatch.RetryAfter(time.Minute, errDeclined))
 			return x.nap("packing")
