@@ -93,6 +93,7 @@ type LateRuns struct {
 
 	generation  uint64
 	recordsFrom int64 // no record with one of them begins earlier
+	recordsAll  bool  // the return leaves no passed due time to the planner
 }
 
 // LateAfterReturn returns the late runs of an absent job that is about to return with the definition def.
@@ -115,7 +116,12 @@ func (d *DueTimes) LateAfterReturn(id string, def *store.Definition, now time.Ti
 	if def.FixedDelay > 0 && job.Due() != 0 && job.Due() <= now.UnixNano() { // a later end of the delay decides
 		return late, nil
 	}
-	missed, err := d.missedOnRecord(id, job, newest, now)
+	missed, err := d.missedOnRecord(id, job, newest, false, now)
+	// The planner would run the later ones first, and count them apart.
+	countsFromOldest := def.FixedDelay == 0 && (def.Misfire == store.Misfire_MISFIRE_ALL || def.Misfire == store.Misfire_MISFIRE_EARLIEST)
+	if err == nil && len(missed) > 0 && countsFromOldest {
+		missed, err = d.missedOnRecord(id, job, newest, true, now)
+	}
 	if err != nil || len(missed) == 0 {
 		return late, err
 	}
@@ -123,7 +129,7 @@ func (d *DueTimes) LateAfterReturn(id string, def *store.Definition, now time.Ti
 	if err != nil {
 		return late, err
 	}
-	late = LateRuns{generation: job.Job.Generation, recordsFrom: cmp.Or(newest.GetDue(), job.Due())}
+	late = LateRuns{generation: job.Job.Generation, recordsFrom: cmp.Or(newest.GetDue(), job.Due()), recordsAll: countsFromOldest}
 	late.Periods = selectLate(sched, def, missed, now.UnixNano())
 	return late, nil
 }
@@ -141,7 +147,7 @@ func readNewestRange(r *store.Reader, id string, st *store.Schedule) (newest *st
 
 // missedOnRecord returns the periods of the due times that an outage has missed, and that the retirement or the return
 // records. newest is the job's newest range before the return, or nil.
-func (d *DueTimes) missedOnRecord(id string, job StoredJob, newest *store.Execution, now time.Time) (missed []store.Period, _ error) {
+func (d *DueTimes) missedOnRecord(id string, job StoredJob, newest *store.Execution, recordsAll bool, now time.Time) (missed []store.Period, _ error) {
 	o, err := d.readOutages(now)
 	if err != nil {
 		return nil, err
@@ -158,6 +164,9 @@ func (d *DueTimes) missedOnRecord(id string, job StoredJob, newest *store.Execut
 		return missed, nil
 	}
 	through, err := d.lastDueWhileRunning(id, job, now)
+	if recordsAll {
+		through = now.UnixNano()
+	}
 	for _, p := range o.periods {
 		add(max(p.From, job.Due()), min(p.To, through))
 	}

@@ -41,6 +41,11 @@ func (d *DueTimes) AfterReturn(job string, def *store.Definition, old StoredJob,
 	if err != nil {
 		return DueAfterPut{}, err
 	}
+	if late, err := d.LateAfterReturn(job, def, now); err != nil {
+		return DueAfterPut{}, err
+	} else if late.recordsAll {
+		through = now.UnixNano()
+	}
 	skipped, old, err := d.skipAbsence(job, old, through, now)
 	if err != nil {
 		return DueAfterPut{}, err

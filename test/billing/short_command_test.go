@@ -102,6 +102,20 @@ func TestAbsenceSkipsOnlyWhileAProgramRuns(t *testing.T) {
 	}
 }
 
+// Several due times pass before the command, and several after it.
+func TestCommandKeepsTheOrderAndLimitOfACatchUp(t *testing.T) {
+	for want, job := range map[string]chronos.Job{
+		"01:00 02:00 03:00 04:00 05:00": {Schedule: hourly, Misfire: chronos.MisfireAll},
+		"01:00 02:00":                   {Schedule: hourly, Misfire: chronos.MisfireAll, CatchUpMax: 2},
+		"01:00":                         {Schedule: hourly, Misfire: chronos.MisfireEarliest},
+	} {
+		inProgram(t, job, rig.Busy(time.Second), func(p *program) {
+			p.playCommands("03:30:00-03:30:05", "05:30:00")
+			p.wantDueTimes(want)
+		})
+	}
+}
+
 func TestCommandDoesNotEndAPause(t *testing.T) {
 	inProgram(t, chronos.Job{Schedule: hourly}, rig.Succeed, func(p *program) {
 		p.Must(p.Pause(p.Ctx, "job", ""))
