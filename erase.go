@@ -138,8 +138,15 @@ func (s *Scheduler) newErasure(c *commit.Call) *erasure {
 // begin commits the record of the erasure. When it returns, this node has applied all earlier writes.
 func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 	e.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
-	if age := e.s.options.Retention.Age; age > 0 {
-		body.ForgetBefore = e.s.now().Add(-age).UnixNano()
+	err := e.s.view(func(r *store.Reader) error {
+		limits, err := e.s.readRetention(r)
+		if limits.Age > 0 {
+			body.ForgetBefore = e.s.now().Add(-limits.Age).UnixNano()
+		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	out, err := e.Commit(ctx, commit.Fixed(&raftfsm.Command{Body: &raftfsm.Command_BeginErasure{BeginErasure: body}}))
 	e.number = out.Res.GetToken()

@@ -658,3 +658,22 @@ func TestPurgeInACluster(t *testing.T) {
 		c.WantComplete("c", "tick", from, time.Now().Add(-2*time.Second))
 	})
 }
+
+func TestErasureIsForgottenAfterTheDefaultAge(t *testing.T) {
+	rig.PassesDays(t)
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		_, err := r.Erase(r.Ctx, "ann")
+		r.Must(err)
+		r.StopFor(40 * 24 * time.Hour)
+		_, err = r.Erase(r.Ctx, "bob")
+		r.Must(err)
+		erasures := 0
+		for c, err := range r.Changes(r.Ctx, chronos.ChangeQuery{}) {
+			r.Must(err)
+			if c.Kind == chronos.EventErased {
+				erasures++
+			}
+		}
+		wantCount(t, "erasures on record", erasures, 1)
+	})
+}
