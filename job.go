@@ -42,12 +42,13 @@ type Job struct {
 	// A due time is not skipped for an item that is work (see [Scheduler.Trigger]) or for a backfill, but waits behind it.
 	//
 	// With MisfireAll, an empty Overlap lets the late executions wait for their turn, and an explicit OverlapSkip does
-	// not. In a job without schedules, only an explicit OverlapSkip skips work. So reads and Check leave the field of such
-	// jobs empty.
+	// not. So reads and Check leave the field of such a job empty.
 	Overlap Overlap
 	// TriggerOverlap says what happens to an item that is enqueued while the job is busy. By default, work waits for its
 	// turn, and a run by hand follows Overlap. Work follows Overlap only if that cancels, terminates or allows others, or if
 	// you set it in a job without schedules. If both fields are empty, [Define] chooses OverlapQueue.
+	//
+	// Reads show the default Overlap as OverlapSkip. So a Put that leaves that value in a stored job chooses nothing.
 	TriggerOverlap Overlap
 	// Parallel is the number of workers: how many attempts of the job run at once on each node, including scheduled
 	// ones. With it, items without a Group run side by side, oldest first, whatever the overlap policies are. Chronos

@@ -77,7 +77,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.HasTriggerOverlap = true
 		def.TriggerOverlap, _ = storedValue(overlapNames, j.TriggerOverlap)
 	}
-	if j.Overlap == OverlapSkip && skipNeedsChoice(def) {
+	if j.Overlap == OverlapSkip && def.Schedule == "" && !def.HasTriggerOverlap {
 		store.ChooseSkip(def)
 	}
 	if overlap == store.Overlap_OVERLAP_BUFFER_ALL || j.TriggerOverlap == OverlapBufferAll {
@@ -94,11 +94,6 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.Payload = nil
 	}
 	return def
-}
-
-// skipNeedsChoice reports whether a job skips work if its program has written OverlapSkip, and not if that is the default.
-func skipNeedsChoice(def *store.Definition) bool {
-	return def.Overlap == store.Overlap_OVERLAP_SKIP && def.Schedule == "" && !def.HasTriggerOverlap
 }
 
 // definitionReplacing returns the definition of a valid job that replaces a stored one. It fails if
@@ -201,7 +196,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int(r.MaxLost),
 		}
 	}
-	if def.QueueLateRuns || (skipNeedsChoice(def) && !store.SkipIsChosen(def)) {
+	if def.QueueLateRuns {
 		j.Overlap = "" // a Put would take OverlapSkip for a choice
 	}
 	if def.HasTriggerOverlap {

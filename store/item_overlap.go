@@ -11,6 +11,9 @@ func OverlapIsForItems(def *Definition, st *Schedule) bool {
 // refuse new fields. So the note is a value that they do not read: TriggerOverlap without HasTriggerOverlap.
 func ChooseSkip(def *Definition) { def.TriggerOverlap = Overlap_OVERLAP_QUEUE }
 
+// UnchooseSkip removes the note of ChooseSkip.
+func UnchooseSkip(def *Definition) { def.TriggerOverlap = 0 }
+
 // SkipIsChosen reports whether a definition has the note of ChooseSkip.
 func SkipIsChosen(def *Definition) bool {
 	return !def.HasTriggerOverlap && def.TriggerOverlap == Overlap_OVERLAP_QUEUE

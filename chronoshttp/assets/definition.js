@@ -91,7 +91,7 @@ export const groups = {
     ['labels', 'Labels', pairs('=', 'team=billing'), { hint: 'One on each line.' }],
     ['follow.job', 'Also run after this job', word, { mono: true }],
     ['follow.on', 'When that job', choice([['success', 'has succeeded'], ['failure', 'has failed'], ['any', 'has ended in any way']])],
-    ['trigger_overlap', 'If it is triggered while it still runs', choice([['', 'As when it is due'], ...overlaps])],
+    ['trigger_overlap', 'If it is triggered while it still runs', choice([['', 'Work waits; a run by hand is as when it is due'], ...overlaps])],
     ['parallel', 'Attempts at once on each node', number, { hint: 'With it, triggers without a group run side by side, and none is skipped.' }],
     ['delivery', 'If its process dies', choice([['at_least_once', 'Repeat the attempt'], ['at_most_once', 'Do not repeat it']])],
     ['expires', 'Expires after', duration, { placeholder: 'never', hint: 'No attempt starts later than this after its due time, not even a retry.' }],
