@@ -89,3 +89,76 @@ func TestWorkFromAPauseStaysBehindEarlierDelayedItems(t *testing.T) {
 		d.want(t, "order", "1 2")
 	})
 }
+
+// A repair is usually tried while the failed item still waits for its retry.
+func TestRepairPassesARetryInItsDelay(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var d diary
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			d.note("[", string(x.Payload), "]")
+			if x.HasPayload && x.Attempt == 1 {
+				return rig.ErrBoom
+			}
+			return nil
+		})
+		r.MustPut(chronos.Job{Retry: chronos.Retry{Initial: time.Hour, NoJitter: true}})
+		r.Start()
+		failed := r.MustTrigger("job", chronos.TriggerRequest{Payload: []byte("old"), MaxAttempts: 1})
+		for i := range 2 {
+			time.Sleep(time.Second)
+			r.MustTrigger("job", item(i))
+		}
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		time.Sleep(time.Second)
+		_, err := r.Redrive(r.Ctx, failed.ID)
+		r.Must(err)
+		time.Sleep(time.Second)
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(time.Minute)
+		d.want(t, "before the retry", "[old] [0] [] [old]")
+		time.Sleep(time.Hour)
+		d.want(t, "after it", "[old] [0] [] [old] [0] [1]")
+	})
+}
+
+func TestNewestItemStillWinsAfterAPause(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var d diary
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			err := rig.Busy(time.Second)(ctx, x)
+			if err == nil {
+				d.note(string(x.Payload))
+			}
+			return err
+		})
+		r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapCancelOther})
+		r.Start()
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		for i := range 4 {
+			r.MustTrigger("job", item(i))
+			time.Sleep(time.Second)
+		}
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(500 * time.Millisecond)
+		r.MustTrigger("job", item(9))
+		time.Sleep(time.Minute)
+		d.want(t, "successes", "9")
+	})
+}
+
+func TestExpiryInThePauseOfAGroupPausesNoJob(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{Expires: 2 * time.Minute, PauseOnFailure: true, Retry: chronos.Retry{Initial: time.Minute, NoJitter: true}})
+		r.Start()
+		id := r.MustTrigger("job", chronos.TriggerRequest{Group: "g"}).ID
+		time.Sleep(time.Second)
+		r.Must(r.PauseGroup(r.Ctx, "job", "g", ""))
+		time.Sleep(3 * time.Minute)
+		if x := r.MustExecution(id); x.Status != chronos.StatusFailed || r.MustGet("job").State.Paused {
+			t.Errorf("the item is %s, and the job paused: %t", x.Status, r.MustGet("job").State.Paused)
+		}
+	})
+}

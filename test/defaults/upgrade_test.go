@@ -1,6 +1,7 @@
 package defaults
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -79,6 +80,28 @@ func TestRaiseLevelWaitsForEachMember(t *testing.T) {
 		follower := c.Nodes[c.Follower()]
 		if err := follower.RaiseLevel(t.Context()); err != nil || follower.Status().Level != int(rig.NextLevel) {
 			t.Errorf("level %d, %v", follower.Status().Level, err)
+		}
+	})
+}
+
+// Level 9 remembers only the end of a requested pause once failures have paused the job, too.
+func TestPauseAgainAfterFailuresAtTheOldLevel(t *testing.T) {
+	upgrade := rig.StoreOldFormat(t, 9)
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.IgnoreContext(time.Second, rig.ErrBoom))
+		r.MustPut(chronos.Job{PauseOnFailure: true})
+		r.Start()
+		r.MustTrigger("job", item(1))
+		time.Sleep(time.Millisecond)
+		brief := chronos.PauseOptions{Until: time.Now().Add(time.Minute)}
+		r.Must(r.PauseWith(r.Ctx, "job", brief))
+		time.Sleep(2 * time.Second)
+		r.Stop()
+		upgrade()
+		r.Open()
+		r.Must(errors.Join(r.RaiseLevel(r.Ctx), r.PauseWith(r.Ctx, "job", brief)))
+		if state := r.MustGet("job").State; !state.Paused || !state.PausedUntil.IsZero() {
+			t.Errorf("the job is %+v", state)
 		}
 	})
 }

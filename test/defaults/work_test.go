@@ -92,6 +92,22 @@ func TestWorkWaitsUnlessAPolicyIsChosenForItems(t *testing.T) {
 	}
 }
 
+func TestEditOfWhatWasReadChoosesNoPolicy(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Schedule: yearly})
+		job := r.MustGet("job")
+		job.Schedule, job.Version = chronos.Schedule{}, 0
+		for _, id := range []string{"job", "copy"} {
+			job.ID = id
+			r.MustPut(job)
+			r.MustTrigger(id, item(1))
+			if x := r.MustTrigger(id, item(2)); x.Status != chronos.StatusPending {
+				t.Errorf("the second item of %s is %s", id, x.Status)
+			}
+		}
+	})
+}
+
 func TestEmptyObjectIsNoPayloadOnlyForATypeWithoutFields(t *testing.T) {
 	type filter struct {
 		Name string `json:",omitempty"`
@@ -154,6 +170,40 @@ func TestDueTimeWaitsBehindWork(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The run of 01:00 waits for an item, and so lasts beyond 02:00.
+func TestOwedRunWaitsBehindOneThatWorkHasDelayed(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(50 * time.Minute))
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("0 * * * *"), Misfire: chronos.MisfireAll})
+		r.Start()
+		r.AdvanceTo("00:59:00")
+		r.MustTrigger("job", item(1))
+		r.AdvanceTo("03:50:00")
+		r.WantStarts("00:59:00 01:49:00 02:39:00 03:29:00")
+	})
+}
+
+func TestFixedDelayBeginsWhenAnItemFallsAsleep(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if x.Origin == chronos.OriginSchedule {
+				return nil
+			}
+			time.Sleep(10 * time.Second)
+			return chronos.Sleep(ctx, "rest", time.Hour)
+		})
+		r.MustPut(chronos.Job{Schedule: chronos.After(time.Minute)})
+		r.Start()
+		r.MustTrigger("job", item(1))
+		time.Sleep(time.Second)
+		r.Must(errors.Join(r.Pause(r.Ctx, "job", ""), r.Resume(r.Ctx, "job"))) // a resume leaves the delay to the running item
+		r.AdvanceTo("00:02:00")
+		r.WantStarts("00:00:00 00:01:10")
+	})
 }
 
 func TestSleepingItemLetsOthersRun(t *testing.T) {

@@ -10,7 +10,10 @@ import (
 
 // endExecution ends an execution, and starts what waited for it. The caller saves the job.
 func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	expiredInPause := reason == store.Reason_REASON_EXPIRED && job.state.Paused && e.follows(expiryInPausePausesNothing)
+	expiredInPause, err := e.expiresInPause(job, x, reason)
+	if err != nil {
+		return err
+	}
 	if err := e.endWithoutStartingNext(job, exec, x, status, reason); err != nil {
 		return err
 	}
@@ -26,6 +29,18 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 		return e.removeIfDone(job)
 	}
 	return e.startNextAfterEnd(job, boundToNode(x))
+}
+
+// expiresInPause reports whether an execution ends by its expiry while its job or its group is paused.
+func (e *entry) expiresInPause(job *jobState, x *store.Execution, reason store.Reason) (bool, error) {
+	if reason != store.Reason_REASON_EXPIRED || !e.follows(expiryInPausePausesNothing) {
+		return false, nil
+	}
+	if job.state.Paused || x.Group == "" {
+		return job.state.Paused, nil
+	}
+	pause, err := e.groupPause(job, x.Group)
+	return pause.GetRequested(), err
 }
 
 // endWithoutStartingNext ends an execution. Unlike endExecution, it does not start the job's executions that

@@ -203,6 +203,9 @@ func (e *entry) sleepOutOfTurn(job *jobState, exec string, x *store.Execution, u
 	if err := e.waitForReadyTime(job, exec, x, until); err != nil {
 		return err
 	}
+	if err := e.scheduleAfterDelay(job, x); err != nil { // a fixed delay may wait for the job to be idle
+		return err
+	}
 	return e.startNextAfterEnd(job, boundToNode(x))
 }
 

@@ -54,6 +54,22 @@ func isAskedForByHand(def *store.Definition, x *store.Execution) bool {
 	return x.Origin == store.Origin_ORIGIN_BACKFILL || isRunByHand(def, x)
 }
 
+// passesDelayedRetries reports whether a pause lets x start, and the job is busy only with retries that wait for their time.
+// The pause will hold those, so x neither waits for them nor is skipped. They keep their turn among the others.
+func (e *entry) passesDelayedRetries(job *jobState, x *store.Execution) (passes bool, err error) {
+	if !job.state.Paused || isGrouped(x) || !e.follows(pauseHoldsEveryAttempt) || e.pauseHolds(job, x) || endsOthers(overlapOf(job.definition(), x)) {
+		return false, nil
+	}
+	var retries uint64
+	err = e.eachOverlapping(job, x, func(older ledgerRecord) bool {
+		if store.AwaitsRetry(older.x) {
+			retries++
+		}
+		return true
+	})
+	return retries > 0 && retries == e.countOverlapping(job, x.Target), err
+}
+
 // noteRedriven notes how an execution is asked to run again.
 func (e *entry) noteRedriven(x *store.Execution, inBulk bool) {
 	switch {
@@ -146,7 +162,7 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 }
 
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
-// queue, whatever its overlap policy: a pause skips nothing that it has held.
+// queue, unless it ends them: a pause skips nothing that it has held.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 	// An execution that is held aside cannot be preempted. The sweep preempts the others; doing that here would need
 	// a new level rule.
@@ -164,6 +180,8 @@ func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 		return e.moveToJobQueue(job, exec, x)
 	case staysActiveWhileHeld(x):
 		return e.assignOrPostponeIfTooBig(job, exec, x)
+	case x.Origin == store.Origin_ORIGIN_TRIGGER && endsOthers(overlapOf(job.definition(), x)) && e.follows(pauseHoldsEveryAttempt):
+		return e.applyOverlap(job, exec, x) // the newest wins; from the queue, it would run after a still newer one
 	case overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL:
 		return e.startAfterWaiting(job, exec, x)
 	}

@@ -63,6 +63,11 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return e.start(job, exec, x)
 	}
+	if passes, err := e.passesDelayedRetries(job, x); err != nil {
+		return err
+	} else if passes {
+		return e.start(job, exec, x)
+	}
 	overlapping := e.countOverlapping(job, x.Target)
 	if overlap == store.Overlap_OVERLAP_QUEUE {
 		othersAreQueued := e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0

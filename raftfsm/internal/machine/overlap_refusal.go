@@ -20,11 +20,17 @@ func (e *entry) refuseOrWait(job *jobState, exec string, x *store.Execution, pol
 	case policy != store.Overlap_OVERLAP_BUFFER_ALL:
 		waits, err = e.fitsBehindExpired(job, x, allowedAhead(job.definition(), policy))
 	}
+	catchesUp := waits && x.Obligation == owed && job.definition().QueueLateRuns && e.follows(runsWaitBehindOtherWork)
+	if catchesUp { // like a late run, so that the planner also queues the runs that come due behind it
+		queueUnlessOverlapping(job, x)
+	}
 	switch {
 	case err != nil:
 		return err
 	case waits && isGrouped(x):
 		return e.joinGroup(job, exec, x)
+	case catchesUp:
+		return e.waitInJobQueue(job, exec, x)
 	case waits:
 		return e.waitInBuffer(job, exec, x)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL:

@@ -83,6 +83,14 @@ func (job *jobState) longestRequest() *store.JobPause {
 	return slices.MaxFunc(requests, compareEnds)
 }
 
+// lastRequestedEnd returns when the last requested pause of a job ends, of those that have an end.
+func (e *entry) lastRequestedEnd(job *jobState) (end int64) {
+	for _, p := range e.presentPauses(job) {
+		end = max(end, p.Until)
+	}
+	return end
+}
+
 // pauseBeyond returns the pause that keeps a job paused after a request has ended, nil if there is none.
 func (e *entry) pauseBeyond(job *jobState, request *store.JobPause) *store.JobPause {
 	all := e.presentPauses(job)
@@ -117,7 +125,7 @@ func (e *entry) pauseWithin(job *jobState, c *command.Pause, longer *store.JobPa
 	st.PauseActor = shown.Actor
 	st.PauseNote = shown.Note
 	if longer.ByFailures {
-		st.SelfPausedFrom = max(job.longestRequest().Until, e.now)
+		st.SelfPausedFrom = max(e.lastRequestedEnd(job), e.now)
 		if takesOver {
 			e.restartSuccessTimer(job)
 		}

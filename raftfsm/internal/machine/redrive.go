@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/raftfsm/internal/machine/tally"
 	"github.com/chronos-go/chronos/store"
@@ -45,7 +47,11 @@ func (e *entry) runAgain(job *jobState, c *command.Redrive, x *store.Execution) 
 		}
 	}
 	tooEarly := x.TriggerTime > e.now // a canceled trigger whose start time is still ahead: it waits for that again
-	wouldOverlap := overlapping > 0 && !tooEarly && !returns
+	passes, err := e.redrivePassesDelayedRetries(job, x)
+	if err != nil {
+		return nil, err
+	}
+	wouldOverlap := overlapping > 0 && !tooEarly && !returns && !passes
 	if res, err := e.refuseRedrive(job, c, x, wouldOverlap); res != nil || err != nil {
 		return res, err
 	}
@@ -54,7 +60,7 @@ func (e *entry) runAgain(job *jobState, c *command.Redrive, x *store.Execution) 
 	}
 	// The job's queue moves on only at the end of the entry, so it can have waiters while the job looks idle.
 	othersAreQueued := e.follows(redriveStaysBehindQueue) && e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0
-	mustWait := wouldOverlap || othersAreQueued
+	mustWait := wouldOverlap || (othersAreQueued && !passes)
 	queues := mustWait && (usesJobQueue(job.definition(), x) || redriveWaitsForTurn(c, x))
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
@@ -79,6 +85,17 @@ func (e *entry) runAgain(job *jobState, c *command.Redrive, x *store.Execution) 
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// redrivePassesDelayedRetries is passesDelayedRetries for an execution that is about to be reopened.
+func (e *entry) redrivePassesDelayedRetries(job *jobState, x *store.Execution) (bool, error) {
+	if !job.state.Paused || job.deletedSince(x) {
+		return false, nil
+	}
+	reopened := proto.CloneOf(x)
+	reopened.AttemptsBeforeRedrive = x.Attempts
+	job.noteAccepted(reopened)
+	return e.passesDelayedRetries(job, reopened)
 }
 
 // returnsToPlace reports whether a redrive puts x back at its position in its group, and not at the end. So a group

@@ -311,7 +311,7 @@ const (
 	pauseHoldsEveryAttempt
 	// The time of a job's pauses does not count toward Retry.MaxElapsed.
 	pausesStopRetryDeadline
-	// An execution that expires during its job's pause pauses neither the job nor its group.
+	// An execution that expires during a pause of its job, or a requested one of its group, pauses neither the job nor its group.
 	expiryInPausePausesNothing
 	// A backfill has no start deadline.
 	backfillsHaveNoDeadline
