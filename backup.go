@@ -146,10 +146,10 @@ type RestoreOptions struct {
 	// times in between. So work that finished after the backup can run again. The executions in the backup keep
 	// their IDs, and start the jobs that follow them. Pauses and limits such as Job.StartDeadline still apply.
 	//
-	// Jobs with AtMostOnce are restored as without CarryOn, because any of their unfinished or due work may have run
-	// already. For the same reason, a repeated execution does not start an AtMostOnce job that follows it
-	// (Job.Follow), which is recorded as missed, with ReasonRestore. Executions that only one node may run
-	// (Placement.EveryNode) end, unless a member has that node's name.
+	// Except in a restart (see Backups.Restore), jobs with AtMostOnce are restored as without CarryOn, because any of their
+	// unfinished or due work may have run already. For the same reason, a repeated execution does not start an
+	// AtMostOnce job that follows it (Job.Follow), which is recorded as missed, with ReasonRestore. Executions that only one
+	// node may run (Placement.EveryNode) end, unless a member has that node's name.
 	CarryOn bool
 	// Hold restores every job paused, as PauseOptions.HoldAll does, so that nothing of the backup starts
 	// before Resume or ResumeAll. Set it for a copy of production, or to look at a restore before it goes on.

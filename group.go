@@ -28,7 +28,7 @@ func checkGroup(group string) error {
 
 // PauseGroup stops one group of a job (TriggerRequest.Group), even if the group has no items yet. Until
 // ResumeGroup, no attempt of the group starts, not even a retry. Running attempts continue, and Trigger still
-// accepts work. The note, at most 1 KiB, says why.
+// accepts work. Unlike in the pause of a job, Retry.MaxElapsed goes on counting. The note, at most 1 KiB, says why.
 //
 // Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure). Then it gets
 // the note, and only ResumeGroup ends the pause.

@@ -396,8 +396,9 @@ type Success struct {
 //
 // Continue from Start, not from the end: otherwise you lose what arrived while the previous execution
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. A group without a
-// schedule keeps its success for Retention.Age, whatever Retention.Count says, unless the disk needs the room. For
-// a job that runs on every node, the successes on the same node count.
+// schedule keeps its success for Retention.Age, whatever Retention.Count says, unless the disk needs the room. That holds
+// for the successes whose attempts have made this call, so make it in each. For a job that runs on every node, the successes on
+// the same node count.
 //
 // A group's new schedule starts with none, also after Unschedule; an edit keeps it. A retry without a stored step takes a new
 // schedule's payload and success; only then do two attempts get different successes. Trigger a new

@@ -19,8 +19,8 @@ func (c *command) pauseCommand() *cobra.Command {
 	var holdAll bool
 	cmd := &cobra.Command{
 		Use: "pause JOB...", Short: "Stop the schedule of a job, or one of its groups",
-		Long: `Stop the schedule of a job until somebody resumes it. Its items and retries wait,
-and running attempts finish. To let you try a repair, a trigger without a
+		Long: `Stop the schedule of a job until somebody resumes it. Its items and retries
+wait, and running attempts finish. To let you try a repair, a trigger without a
 payload, a backfill and a single redrive may still start, for one attempt.
 
 With --group, only that group stops, with its schedule, retries and later items.
