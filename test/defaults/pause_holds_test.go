@@ -2,6 +2,8 @@ package defaults
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -123,28 +125,61 @@ func TestRepairPassesARetryInItsDelay(t *testing.T) {
 	})
 }
 
-func TestNewestItemStillWinsAfterAPause(t *testing.T) {
+// inDebouncer runs a test on a paused job whose items cancel each other. The diary gets those that succeed.
+func inDebouncer(t *testing.T, test func(*rig.Node, *diary)) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		var d diary
 		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if !x.HasPayload && x.Attempt == 1 {
+				return rig.ErrBoom
+			}
 			err := rig.Busy(time.Second)(ctx, x)
 			if err == nil {
-				d.note(string(x.Payload))
+				d.note("[", string(x.Payload), "]")
 			}
 			return err
 		})
-		r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapCancelOther})
+		r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapCancelOther, Retry: chronos.Retry{Initial: time.Second}})
 		r.Start()
 		r.Must(r.Pause(r.Ctx, "job", ""))
-		for i := range 4 {
-			r.MustTrigger("job", item(i))
-			time.Sleep(time.Second)
-		}
-		r.Must(r.Resume(r.Ctx, "job"))
-		time.Sleep(500 * time.Millisecond)
-		r.MustTrigger("job", item(9))
-		time.Sleep(time.Minute)
-		d.want(t, "successes", "9")
+		test(r, &d)
+	})
+}
+
+func TestNewestItemStillWinsAfterAPause(t *testing.T) {
+	for _, held := range []int{4, 500} { // one log entry releases fewer than 500
+		inDebouncer(t, func(r *rig.Node, d *diary) {
+			for i := range held {
+				r.MustTrigger("job", item(i))
+				time.Sleep(time.Millisecond)
+			}
+			r.Must(r.Resume(r.Ctx, "job"))
+			r.MustTrigger("job", item(999))
+			time.Sleep(10 * time.Second)
+			r.MustTrigger("job", item(1000))
+			time.Sleep(time.Millisecond)
+			r.MustTrigger("job", item(1001))
+			time.Sleep(10 * time.Second)
+			if n := len(d.lines); n > 3 || !slices.Equal(d.lines[n-2:], []string{"[999]", "[1001]"}) {
+				t.Errorf("of %d held items and later ones, these succeeded: %v", held, d.lines)
+			}
+		})
+	}
+}
+
+func TestHeldItemCancelsNoLaterRepair(t *testing.T) {
+	inDebouncer(t, func(r *rig.Node, d *diary) {
+		old := r.MustTrigger("job", item(1))
+		r.Must(r.Cancel(r.Ctx, old.ID))
+		time.Sleep(time.Second)
+		r.MustTrigger("job", item(2))
+		time.Sleep(time.Second)
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		time.Sleep(5 * time.Second)
+		_, err := r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Status: []chronos.Status{chronos.StatusCanceled}})
+		r.Must(errors.Join(err, r.Resume(r.Ctx, "job")))
+		time.Sleep(10 * time.Second)
+		d.want(t, "successes", "[] [2] [1]")
 	})
 }
 

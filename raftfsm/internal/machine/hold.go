@@ -162,7 +162,7 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 }
 
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
-// queue, unless it ends them: a pause skips nothing that it has held.
+// queue, whatever its overlap policy: a pause skips nothing that it has held. But see replaced_items.go.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 	// An execution that is held aside cannot be preempted. The sweep preempts the others; doing that here would need
 	// a new level rule.
@@ -180,8 +180,6 @@ func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 		return e.moveToJobQueue(job, exec, x)
 	case staysActiveWhileHeld(x):
 		return e.assignOrPostponeIfTooBig(job, exec, x)
-	case x.Origin == store.Origin_ORIGIN_TRIGGER && endsOthers(overlapOf(job.definition(), x)) && e.follows(pauseHoldsEveryAttempt):
-		return e.applyOverlap(job, exec, x) // the newest wins; from the queue, it would run after a still newer one
 	case overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL:
 		return e.startAfterWaiting(job, exec, x)
 	}

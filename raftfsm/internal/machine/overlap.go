@@ -75,6 +75,11 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 			return e.waitInJobQueue(job, exec, x)
 		}
 	}
+	if waits, err := e.waitsBehindReleased(job, x); err != nil {
+		return err
+	} else if waits {
+		return e.waitInJobQueue(job, exec, x)
+	}
 	if overlapping == 0 {
 		return e.start(job, exec, x)
 	}
