@@ -71,3 +71,30 @@ func TestFinalErrorsSpareHealthyHandlers(t *testing.T) {
 		})
 	}
 }
+
+func TestCardStaysDeclinedWhenTheHandlerTakesAnotherPath(t *testing.T) {
+	for _, path := range []string{"it fails before the fallback", "it leaves out a sleep"} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			var d diary
+			r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+				_ = step(ctx, "card", func() error { d.note("card"); return rig.ErrBoom })
+				leavesOut := path == "it leaves out a sleep"
+				if !leavesOut && x.Attempt == 2 {
+					return errors.New("the database is away")
+				}
+				if err := step(ctx, "wallet", func() error { d.note("wallet"); return nil }); err != nil {
+					return err
+				}
+				if leavesOut && x.Attempt > 1 {
+					return chronos.Sleep(ctx, "review", time.Second)
+				}
+				return chronos.Sleep(ctx, "packing", time.Second)
+			})
+			r.MustPut(chronos.Job{Retry: chronos.Retry{MaxAttempts: 3}})
+			r.Start()
+			r.MustTrigger("job", item(1))
+			time.Sleep(20 * time.Second)
+			d.want(t, path, "card wallet")
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/chronos-go/chronos/internal/agent/storederr"
 	"github.com/chronos-go/chronos/store"
@@ -113,11 +114,12 @@ func (r *Runner) hasOpenErrors() bool {
 
 // addSleep adds a new sleep, with the errors before it. The caller holds r.mu.
 func (r *Runner) addSleep(sleep *store.Step) error {
-	if r.skipsLastSleep() {
-		// The handler names its sleep anew in each attempt, so none of its calls comes after a stored sleep. It would wait
-		// forever for a step whose error is final.
+	if skipped := r.skippedLastSleep(); skipped != nil {
+		// None of the handler's calls comes after a stored sleep, so it could wait forever for a step whose error is final.
+		// A later result may be a fallback that lets it go on, unless it numbers one sleep anew in each attempt.
+		polls := withoutDigits(skipped.Name) == withoutDigits(sleep.Name)
 		for _, f := range r.failing {
-			if f.isPlain && f.newest != nil {
+			if f.isPlain && f.newest != nil && (polls || f.newest.call >= r.lastResult) {
 				r.reopen(f)
 			}
 		}
@@ -128,14 +130,22 @@ func (r *Runner) addSleep(sleep *store.Step) error {
 	return r.add(sleep)
 }
 
-// skipsLastSleep reports whether this attempt has not called the newest stored sleep. The caller holds r.mu.
-func (r *Runner) skipsLastSleep() bool {
+// skippedLastSleep returns the newest stored sleep, unless this attempt has called it. The caller holds r.mu.
+func (r *Runner) skippedLastSleep() *store.Step {
 	for _, step := range slices.Backward(r.saved.List) {
-		if step.Until != 0 {
-			return !r.hasCalled(step.Name)
+		switch {
+		case step.Until == 0:
+		case r.hasCalled(step.Name):
+			return nil
+		default:
+			return step
 		}
 	}
-	return false
+	return nil
+}
+
+func withoutDigits(name string) string {
+	return strings.Join(strings.FieldsFunc(name, unicode.IsDigit), "")
 }
 
 // makeErrorsFinal stores the errors that the handler has got before a sleep. The caller holds r.mu.
@@ -166,18 +176,19 @@ func (r *Runner) makeErrorsFinal(sleep string) error {
 	return nil
 }
 
-// reopenReturned lets the next attempt repeat the steps whose final errors the handler has returned, and those after
-// which no step has given a result, so that none was a fallback. If saving fails, that attempt ends in the same way, and
-// saves it.
+// reopenReturned lets the next attempt repeat the steps whose final errors the handler has returned, and those for which it
+// has no fallback. If saving fails, that attempt ends in the same way, and saves it.
 func (r *Runner) reopenReturned(err error) {
 	r.mu.Lock()
 	var final []failingStep
+	lacksFallback := map[*stepError]bool{} // the handler has passed the sleep, and got no result since the error
 	for _, f := range r.failing {
 		if f.isFinal() {
 			final = append(final, *f)
+			lacksFallback[f.newest] = f.newest.call >= r.lastResult && r.hasCalled(f.newest.step.Error.Sleep)
 		}
 	}
-	stop, lastResult := r.stop, r.lastResult
+	stop := r.stop
 	r.mu.Unlock()
 	if len(final) == 0 {
 		return
@@ -190,7 +201,7 @@ func (r *Runner) reopenReturned(err error) {
 		text := fmt.Sprint(err)
 		isReturned = func(e *stepError) bool { return strings.Contains(text, e.text) }
 	}
-	final = slices.DeleteFunc(final, func(f failingStep) bool { return f.newest.call < lastResult && !isReturned(f.newest) })
+	final = slices.DeleteFunc(final, func(f failingStep) bool { return !lacksFallback[f.newest] && !isReturned(f.newest) })
 	if len(final) == 0 {
 		return
 	}

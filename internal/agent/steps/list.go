@@ -50,7 +50,10 @@ func (r *Runner) add(step *store.Step) error {
 		}
 	}
 	if sizeWithStep() > maxBytes {
-		r.dropTextsOfFinalErrors()
+		r.trimFinalErrors(func(e *store.StepError) { e.Text = "failed before a sleep" })
+	}
+	if sizeWithStep() > maxBytes {
+		r.trimFinalErrors(func(e *store.StepError) { e.Values = nil })
 	}
 	size := sizeWithStep()
 	if size > maxBytes {
@@ -104,13 +107,12 @@ func (r *Runner) shortenErrors() {
 	}
 }
 
-// dropTextsOfFinalErrors makes more room. A handler that goes on after any number of errors has not asked to store them, so
+// trimFinalErrors makes more room. A handler that goes on after any number of errors has not asked to store them, so
 // they must not fail it. errors.Is still matches them.
-func (r *Runner) dropTextsOfFinalErrors() {
+func (r *Runner) trimFinalErrors(trim func(*store.StepError)) {
 	for _, step := range r.saved.List {
 		if step.GetError().GetSleep() != "" {
-			step.Error.Text = "failed before a sleep"
-			step.Error.Values = nil
+			trim(step.Error)
 			r.noteChange(step)
 		}
 	}
