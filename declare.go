@@ -533,6 +533,9 @@ func (s *Scheduler) putOwned(ctx context.Context, c *commit.Call, job *Job, owne
 	if err != nil {
 		return nil, err
 	}
+	if wasRead := job.State.Generation != 0; wasRead {
+		dropRepeatedSkip(def, job, old.Job.GetDefinition())
+	}
 	def.Labels = withOwner(def.Labels, owner)
 	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
 		return nil, nil

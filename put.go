@@ -212,19 +212,20 @@ func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job,
 	if err != nil {
 		return nil, err
 	}
-	if store.SkipIsChosen(def) && mayRepeatDefaultSkip(job, old.Job.GetDefinition()) {
-		store.UnchooseSkip(def)
-	}
+	dropRepeatedSkip(def, job, old.Job.GetDefinition())
 	return s.putCommand(ctx, c, job, def, old)
 }
 
-// mayRepeatDefaultSkip reports whether a job's OverlapSkip may come from a read, which shows the default so. An edit of
-// another field, or a copy of a job, must not make it skip work. old may be nil.
-func mayRepeatDefaultSkip(job *Job, old *store.Definition) bool {
-	if old == nil {
-		return job.State.Generation != 0
+// dropRepeatedSkip takes a job's OverlapSkip for no choice if it may come from a read, which shows the default so. An edit
+// of another field, or a copy of a job, must not make it skip work. old may be nil.
+func dropRepeatedSkip(def *store.Definition, job *Job, old *store.Definition) {
+	mayRepeat := job.State.Generation != 0
+	if old != nil {
+		mayRepeat = old.Overlap == store.Overlap_OVERLAP_SKIP && !store.SkipIsChosen(old)
 	}
-	return old.Overlap == store.Overlap_OVERLAP_SKIP && !store.SkipIsChosen(old)
+	if mayRepeat && store.SkipIsChosen(def) {
+		store.UnchooseSkip(def)
+	}
 }
 
 // putCommand makes the command that gives a job a definition, or nil for a new job that would never run.

@@ -97,9 +97,13 @@ func TestEditOfWhatWasReadChoosesNoPolicy(t *testing.T) {
 		r.MustPut(chronos.Job{Schedule: yearly})
 		job := r.MustGet("job")
 		job.Schedule, job.Version = chronos.Schedule{}, 0
-		for _, id := range []string{"job", "copy"} {
-			job.ID = id
-			r.MustPut(job)
+		for _, id := range []string{"job", "copy", "declared"} {
+			if job.ID = id; id == "declared" {
+				_, err := r.Declare(r.Ctx, "files", []chronos.Job{job})
+				r.Must(err)
+			} else {
+				r.MustPut(job)
+			}
 			r.MustTrigger(id, item(1))
 			if x := r.MustTrigger(id, item(2)); x.Status != chronos.StatusPending {
 				t.Errorf("the second item of %s is %s", id, x.Status)
