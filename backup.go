@@ -158,8 +158,8 @@ type RestoreOptions struct {
 	// job that was paused in the backup keeps its note, which also gives the former end of the pause. Edits and
 	// restarts do not end the pause. A job that the backup does not have is not paused when your program creates it.
 	//
-	// Items wait. Unlike other pauses, this one skips all due times, also those of MisfireAll and of At. With CarryOn,
-	// that includes the due times since the backup. RedriveAll with Query.NeverRan runs them.
+	// The items that the restore keeps wait. Unlike other pauses, this one skips all due times, also those of MisfireAll and
+	// of At. With CarryOn, that includes the due times since the backup. RedriveAll with Query.NeverRan runs them.
 	Hold bool
 }
 
@@ -186,9 +186,9 @@ type Restored struct {
 	// At is the time of the restore.
 	At time.Time
 	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
-	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
-	// tell what has happened since. It can be wrong if a process ran while it could neither write to the store
-	// nor delete from it. The work of that process then runs again, even under AtMostOnce.
+	// clean stop, and the store had no newer one. It is false with Backups.ReadOnly, and after a call of Restore,
+	// because a file does not tell what has happened since. It can be wrong if a process ran while it could neither write
+	// to the store nor delete from it. The work of that process then runs again, even under AtMostOnce.
 	Complete bool
 	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
 	// Complete is set, and otherwise usually equals Backup.

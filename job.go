@@ -40,6 +40,7 @@ type Job struct {
 	// Overlap says what happens when the job is due while an earlier execution is unfinished. Default [OverlapSkip].
 	//
 	// A due time is not skipped for an item that is work (see [Scheduler.Trigger]) or for a backfill, but waits behind it.
+	// Only an item without payload and At, in a group that has a schedule, stands in for that schedule's run.
 	//
 	// With MisfireAll, an empty Overlap lets the late executions wait for their turn, and an explicit OverlapSkip does
 	// not. So reads and Check leave the field of such a job empty.
@@ -48,7 +49,8 @@ type Job struct {
 	// turn, and a run by hand follows Overlap. Work follows Overlap only if that cancels, terminates or allows others, or if
 	// you set it in a job without schedules. If both fields are empty, [Define] chooses OverlapQueue.
 	//
-	// Reads show the default Overlap as OverlapSkip. So a Put that leaves that value in a stored job chooses nothing.
+	// Reads show the default Overlap as OverlapSkip. So a Put that leaves that value in a stored job chooses nothing; to
+	// make such a job skip work, set TriggerOverlap.
 	TriggerOverlap Overlap
 	// Parallel is the number of workers: how many attempts of the job run at once on each node, including scheduled
 	// ones. With it, items without a Group run side by side, oldest first, whatever the overlap policies are. Chronos
@@ -122,9 +124,8 @@ type Job struct {
 	// program may put such a job at every start: it does not come back. Redrive still runs
 	// an execution that has failed, or a due time that never ran.
 	RemoveAfter bool
-	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries, or is lost. Unlike
-	// Pause, such a pause also holds all executions that are already queued, and their retries. A later Trigger without
-	// a time or group runs, so that you can try a repair.
+	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries, or is lost. That holds
+	// its work as [Scheduler.Pause] does, which says how to try a repair.
 	PauseOnFailure bool
 	// PauseAfterFailures pauses the job when this many executions in a row have failed after all
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
@@ -319,7 +320,7 @@ type Concurrency struct {
 // does not count, and neither does a wait while the job is paused.
 type Retry struct {
 	// MaxAttempts includes the first attempt, so 1 means no retry. Default: 20 if Initial, Multiplier or Max is set, and
-	// otherwise 1. At most 10,000.
+	// otherwise 1. Reads fill it in, so set it yourself when you edit a job that you have read. At most 10,000.
 	MaxAttempts int
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
