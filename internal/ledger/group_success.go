@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"slices"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -31,20 +32,21 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	isOwn := func(old *store.Execution) bool {
 		return old.GetStatus() == store.Status_STATUS_SUCCEEDED && old.Generation == x.Generation && old.Group == x.Group && old.Target == x.Target
 	}
+	var fixed Row
 	if isOwn(named) && !named.OutputShed {
-		return Row{Exec: x.PreviousSuccessUpTo, Record: named}, nil
+		fixed = Row{Exec: x.PreviousSuccessUpTo, Record: named}
 	}
 	if beganUnderSchedule(x, schedule) { // a schedule names its own success, and earlier ones may be another account's
-		return Row{}, nil
+		return fixed, nil
 	}
 	succeeded := &Statuses{Final: []store.Status{store.Status_STATUS_SUCCEEDED}}
 	all := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
 	earlier := all
 	earlier.Due.To = max(x.Due, x.TriggerTime) // this also spares the items that wait behind x
-	if len(x.History) > 0 {                    // all attempts get the same
-		earlier.Ended.To = x.History[0].Started
+	row, err := firstOwn(ctx, s, earlier, func(old *store.Execution) bool { return isOwn(old) && beganBefore(old, x) })
+	if row.Record == nil {
+		row = fixed
 	}
-	row, err := firstOwn(ctx, s, earlier, isOwn)
 	if row.Record == nil && err == nil && state.GetSuccessRemoved() { // the group's newest stands in
 		row, err = firstOwn(ctx, s, all, isOwn)
 	}
@@ -52,6 +54,13 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 		return Row{}, nil
 	}
 	return row, err
+}
+
+// beganBefore reports whether the last attempt of a success began before the first one of x, so that all attempts of x get
+// the same success. Lost attempts do not count, because the crash may also have made the item ahead of x run again.
+func beganBefore(success, x *store.Execution) bool {
+	first := slices.IndexFunc(x.History, func(a *store.Attempt) bool { return a.Status != store.Status_STATUS_LOST })
+	return first < 0 || store.NewestAttempt(success).GetToken() < x.History[first].Token
 }
 
 // firstOwn returns the first execution of a list that isOwn accepts. The row has no record if there is none.
@@ -74,5 +83,5 @@ func beganUnderSchedule(x *store.Execution, g *store.GroupSchedule) bool {
 	return store.IsGroupRun(x) || x.ScheduleCreatedAt != 0 || isOlder
 }
 
-// successesRead is how many successes of a group SuccessOfGroup reads. The first serves, unless it was on another node.
+// successesRead is how many successes of a group SuccessOfGroup reads. The first serves, unless it was on another node or too late.
 const successesRead = 16

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -144,6 +145,34 @@ func TestCursorsOfABatch(t *testing.T) {
 		r.Must(err)
 		if time.Sleep(time.Minute); int(runs.Load()) != len(items) {
 			t.Errorf("%d runs", runs.Load())
+		}
+	})
+}
+
+// The items of one call have the same due time.
+func TestItemsOfOneCallContinueFromEachOther(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var got []string
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			previous, _ := chronos.PreviousSuccess(ctx)
+			got = append(got, string(previous.Output))
+			chronos.SetOutput(ctx, x.Payload)
+			return nil
+		})
+		r.MustPut(chronos.Job{})
+		r.Start()
+		for _, call := range []string{"a", "bcd"} {
+			var items []chronos.TriggerRequest
+			for _, name := range call {
+				items = append(items, chronos.TriggerRequest{Group: "g", Payload: []byte{byte(name)}})
+			}
+			_, err := r.TriggerAll(r.Ctx, "job", items)
+			r.Must(err)
+			time.Sleep(time.Second)
+		}
+		r.Stop()
+		if want := []string{"", "a", "b", "c"}; !slices.Equal(got, want) {
+			t.Errorf("the items have continued from %q, want %q", got, want)
 		}
 	})
 }
