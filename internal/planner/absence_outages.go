@@ -87,7 +87,8 @@ func lastDueIn(sched *schedule.Schedule, from, to int64) int64 {
 	return 0
 }
 
-// LateRuns are the due times that a job has on record after its return, and that run late because an outage has missed them.
+// LateRuns are the due times that a job has on record after its return, and that run late because an outage has missed them, or
+// a pause has kept them. A pause that goes on holds their runs.
 type LateRuns struct {
 	Periods []store.Period // oldest first; each begins and ends with such a due time
 
@@ -110,7 +111,7 @@ func (d *DueTimes) LateAfterReturn(id string, def *store.Definition, now time.Ti
 		}
 		return err
 	})
-	if err != nil || job.Job == nil || job.State.Paused || def.Schedule == "" || !d.sameDueTimes(id, job.Job.Definition, def) {
+	if err != nil || job.Job == nil || job.skipsDueTimes() || def.Schedule == "" || !d.sameDueTimes(id, job.Job.Definition, def) {
 		return late, err
 	}
 	if def.FixedDelay > 0 && job.Due() != 0 && job.Due() <= now.UnixNano() { // a later end of the delay decides

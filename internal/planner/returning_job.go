@@ -92,6 +92,9 @@ func (d *DueTimes) skipAbsence(id string, job StoredJob, through int64, now time
 	paused.State = proto.CloneOf(job.State)
 	paused.State.Paused = true
 	skipped = d.UnrecordedUpTo(id, paused, time.Unix(0, through), store.Reason_REASON_PAUSED)
+	if skipped != nil { // also if a pause would keep them
+		skipped.Status = store.Status_STATUS_SKIPPED
+	}
 	if job.Job.Definition.FixedDelay > 0 { // it counts from the return
 		through = now.UnixNano()
 	}

@@ -124,6 +124,18 @@ func TestCommandDoesNotEndAPause(t *testing.T) {
 	})
 }
 
+func TestCommandKeepsTheBillsThatWaitInAPause(t *testing.T) {
+	for command, want := range map[string]string{"01:30:00-01:30:05": "00:05 01:05 02:05 03:05", "01:30:00-02:30:00": "00:05 01:05 03:05"} {
+		inProgram(t, chronos.Job{Schedule: chronos.Cron("5 * * * *"), Misfire: chronos.MisfireAll}, rig.Succeed, func(p *program) {
+			p.Must(p.Pause(p.Ctx, "job", ""))
+			p.playCommands(command, "03:30:00")
+			p.wantDueTimes("")
+			p.Must(p.Resume(p.Ctx, "job"))
+			p.wantDueTimes(want)
+		})
+	}
+}
+
 func TestCommandKeepsTheSchedulesOfCustomers(t *testing.T) {
 	inProgram(t, billing, rig.Succeed, func(p *program) {
 		p.of("ada").schedule(hourly, "1")
