@@ -217,7 +217,7 @@ func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job,
 }
 
 // dropRepeatedSkip takes a job's OverlapSkip for no choice if it may come from a read, which shows the default so. An edit
-// of another field, or a copy of a job, must not make it skip work. old may be nil.
+// of another field, or a copy of a job, must not make it skip work or late runs. old may be nil.
 func dropRepeatedSkip(def *store.Definition, job *Job, old *store.Definition) {
 	mayRepeat := job.State.Generation != 0
 	if old != nil {
@@ -225,6 +225,10 @@ func dropRepeatedSkip(def *store.Definition, job *Job, old *store.Definition) {
 	}
 	if mayRepeat && store.SkipIsChosen(def) {
 		store.UnchooseSkip(def)
+	}
+	getsMisfireAll := old != nil && old.Misfire != store.Misfire_MISFIRE_ALL && job.Misfire == MisfireAll
+	if mayRepeat && getsMisfireAll && job.Overlap == OverlapSkip && job.State.Generation != 0 {
+		def.QueueLateRuns = true
 	}
 }
 

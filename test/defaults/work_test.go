@@ -288,3 +288,18 @@ func TestBackfillIgnoresStartDeadline(t *testing.T) {
 		wantCalls(r, "after ten days were backfilled", 10)
 	})
 }
+
+func TestEditToMisfireAllRunsEachDueTime(t *testing.T) {
+	rig.PassesMinutes(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("30 * * * *")})
+		job := r.MustGet("job")
+		job.Misfire = chronos.MisfireAll
+		r.MustPut(job)
+		r.AdvanceTo("03:00:00")
+		r.Start()
+		r.AdvanceTo("03:10:00")
+		r.WantStarts("03:00:00 03:01:00 03:02:00")
+	})
+}
