@@ -287,11 +287,18 @@ func (c *child) catchUp(ctx context.Context) error {
 }
 
 // bringToRest brings the scheduler to rest, so that the ledger can be checked: it waits until nothing
-// missed is left to handle, pauses every job, and waits until nothing is unfinished.
+// missed is left to handle and the present work is done, pauses every job, and waits until only held work is unfinished.
 func (c *child) bringToRest() error {
 	ctx, cancel := context.WithTimeout(context.Background(), settleLimit)
 	defer cancel()
+	began := time.Now()
 	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	if err := c.awaitEnds(ctx, began); err != nil {
+		return err
+	}
+	if err := c.catchUp(ctx); err != nil { // the checker takes the lag at the pause from here
 		return err
 	}
 	for j, err := range c.scheduler.Jobs(ctx, nil) {
@@ -304,39 +311,35 @@ func (c *child) bringToRest() error {
 			})
 		}
 	}
-	paused := time.Now()
-	for {
-		open := ""
-		for j, err := range c.scheduler.Jobs(context.WithoutCancel(ctx), nil) { // the list of an error must be whole
-			if err != nil {
-				return err
-			}
-			if n := j.State.Unfinished + j.State.Buffered; n > 0 {
-				open += fmt.Sprintf("%s has %d, ", j.ID, n)
-			}
+	return c.awaitEnds(ctx, began.Add(settleLimit))
+}
+
+// unheld describes the unfinished executions that no pause holds, of those created before a time.
+func (c *child) unheld(ctx context.Context, before time.Time) (all []string, _ error) {
+	for x, err := range c.scheduler.Executions(ctx, chronos.Query{Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning}}) {
+		if err != nil {
+			return nil, err
 		}
-		if open == "" {
-			return nil
+		if x.CreatedAt.Before(before) && x.Waiting != chronos.WaitingPaused {
+			all = append(all, fmt.Sprintf("%s: %s for %q, attempt %d, ready in %v: %s", x.ID, x.Stage, x.Waiting, x.Attempt, time.Until(x.ReadyAt), x.Error))
+		}
+	}
+	return all, nil
+}
+
+// awaitEnds polls until the executions that were created before a time have ended, or a pause holds them.
+func (c *child) awaitEnds(ctx context.Context, before time.Time) error {
+	for {
+		open, err := c.unheld(context.WithoutCancel(ctx), before) // the list of an error must be whole
+		if err != nil || len(open) == 0 {
+			return err
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("unfinished after %v, %v after the pause: %s%s", settleLimit, time.Since(paused), open, c.whyUnfinished())
+			return fmt.Errorf("%d are unfinished after %v:\n%s", len(open), settleLimit, strings.Join(open[:min(len(open), 30)], "\n"))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
-}
-
-// whyUnfinished tells an execution that is stuck from one that waits for its time.
-func (c *child) whyUnfinished() (text string) {
-	for _, stage := range []chronos.Stage{chronos.StageWaiting, chronos.StageRunning, chronos.StageRetrying} {
-		for x, err := range c.scheduler.Executions(context.Background(), chronos.Query{Stage: stage, Limit: 10}) {
-			if err != nil {
-				return text + err.Error()
-			}
-			text += fmt.Sprintf("\n%s %s: %s for %q, attempt %d, ready in %v: %s", x.Job, x.ID, x.Stage, x.Waiting, x.Attempt, time.Until(x.ReadyAt), x.Error)
-		}
-	}
-	return text
 }
 
 // handle is the handler of all jobs. It writes the start and the end of each attempt to the

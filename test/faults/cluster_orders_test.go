@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"runtime/pprof"
@@ -131,7 +132,9 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 		a.Count = j.State.Unfinished
 		return err
 	case opUnfinished:
-		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return j.State.Unfinished + j.State.Buffered })
+		open, err := c.unheld(ctx, time.Unix(0, cmp.Or(o.To, math.MaxInt64)))
+		a.Count = len(open)
+		return err
 	case opDump:
 		return c.dumpNode(ctx, o.Path)
 	case opRows:

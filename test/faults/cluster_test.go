@@ -147,6 +147,11 @@ func (c *cluster) awaitReady() (leader *member) {
 func (c *cluster) bringToRest() {
 	c.t.Helper()
 	c.awaitReady()
+	present := order{Op: opUnfinished, To: time.Now().UnixNano()} // the pause would hold it
+	c.drain(func() (int, error) {
+		a, err := c.members[0].ask(present)
+		return a.Count, err
+	})
 	c.eventually("no job is behind", time.Minute, func() bool {
 		if _, err := c.members[0].ask(order{Op: opSync}); err != nil {
 			return false // what it says of jobs may be old

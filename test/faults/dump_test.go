@@ -48,6 +48,7 @@ type rowDump struct {
 	Due, To         int64
 	Count           int
 	Floor           bool
+	IsHeld          bool // by a pause
 	Origin          chronos.Origin
 	Status          chronos.Status
 	Reason          chronos.Reason
@@ -173,7 +174,7 @@ func rowFrom(x chronos.Execution) rowDump {
 		ID: x.ID, Gen: x.Generation, Version: x.Version, Due: nanos(x.Due), To: nanos(x.RangeTo), Count: x.Count,
 		Floor: x.CountIsFloor, Origin: x.Origin, Status: x.Status, Reason: x.Reason, Attempt: x.Attempt,
 		Elided: x.Elided, Token: x.FencingToken, Node: x.Node, Key: x.Key, Actor: x.Actor,
-		Created: nanos(x.CreatedAt), Ended: nanos(x.EndedAt),
+		Created: nanos(x.CreatedAt), Ended: nanos(x.EndedAt), IsHeld: x.Waiting == chronos.WaitingPaused,
 	}
 	for _, a := range x.Attempts {
 		r.Tokens, r.Ends = append(r.Tokens, a.FencingToken), append(r.Ends, a.Status)

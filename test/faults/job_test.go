@@ -84,7 +84,7 @@ func (p *plan) job() chronos.Job {
 		ID: p.Job, Schedule: p.schedule(), Handler: "work", Payload: p.payload(),
 		Overlap: p.Overlap, Misfire: p.Misfire, CatchUpMax: p.CatchUpMax, StartDeadline: p.Deadline,
 		RemoveAfter: p.Remove, Timeout: p.Timeout,
-		Retry: chronos.Retry{MaxAttempts: p.Attempts, Initial: 20 * time.Millisecond, Max: 200 * time.Millisecond},
+		Retry: chronos.Retry{MaxAttempts: max(1, p.Attempts), Initial: 20 * time.Millisecond, Max: 200 * time.Millisecond},
 	}
 	if p.RetryAfter > 0 {
 		j.Retry.Initial, j.Retry.Max = p.RetryAfter, p.RetryAfter
