@@ -32,7 +32,7 @@ var aimedBodies = map[string][]string{
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
 	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil, "eraseJob": nil, "listPausedGroups": nil, "retryExecutions": nil, "retryExecution": nil,
-	"dismissExecutions": nil, "dismissExecution": nil, "listFindings": nil,
+	"dismissExecutions": nil, "dismissExecution": nil, "listFindings": nil, "raiseLevel": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
@@ -212,7 +212,7 @@ type aimedRequest struct {
 }
 
 func concernsAllJobs(rt *route) bool {
-	return slices.Contains([]string{"listBackups", "eraseGroup", "listKinds", "listActivity"}, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
+	return slices.Contains([]string{"listBackups", "eraseGroup", "listKinds", "listActivity", "raiseLevel"}, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
 }
 
 // requestsFor returns the requests for a route: about the own job, another one and none, with each parameter and body.

@@ -145,7 +145,7 @@ func TestRedriveOfManyNeedsAccessForEachStatus(t *testing.T) {
 			chronos.StatusTimedOut:   {Handler: "waits", Timeout: time.Second},
 			chronos.StatusCanceled:   {Handler: "waits", Overlap: chronos.OverlapCancelOther},
 			chronos.StatusTerminated: {Handler: "waits", Overlap: chronos.OverlapTerminateOther},
-			chronos.StatusSkipped:    {Handler: "waits"},
+			chronos.StatusSkipped:    {Handler: "waits", TriggerOverlap: chronos.OverlapSkip},
 			chronos.StatusMissed:     {Handler: "nobody", StartDeadline: time.Second},
 			chronos.StatusDropped:    {Handler: "waits", Overlap: chronos.OverlapBufferAll, BufferMax: 1},
 			chronos.StatusLost:       {Handler: "waits", Overlap: chronos.OverlapAllowAll, Delivery: chronos.AtMostOnce},

@@ -35,6 +35,7 @@ func (w *terminal) printedRedrives(line string, want int) []string {
 }
 
 func TestNeverRanCountsDueTimes(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip owed work
 	for verb, result := range map[string]string{"redrive --wait": "5 runs succeeded", "dismiss": "5 runs are dismissed"} {
 		inBank(t, eachMinute, func(_ *testing.T, b *bank) {
 			b.mended = true
@@ -55,6 +56,7 @@ func TestNeverRanCountsDueTimes(t *testing.T) {
 }
 
 func TestNeverRanRangeByItsID(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip owed work
 	inBank(t, eachMinute, func(_ *testing.T, b *bank) {
 		b.pauseFor("book", 3)
 		id := b.newestID()
@@ -81,6 +83,7 @@ func TestFailureOfACustomerWhoHasLeft(t *testing.T) {
 
 // Pauses without a run between them share one record.
 func TestResumeNamesOnlyItsOwnPause(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip owed work
 	inBank(t, eachMinute, func(_ *testing.T, b *bank) {
 		b.mended = true
 		first := b.pauseFor("book", 2)
@@ -138,6 +141,7 @@ func TestPrintedDismissalOfSchedulesWithoutRuns(t *testing.T) {
 }
 
 func TestResumeOfAFollower(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip owed work
 	for each, want := range map[bool]string{true: "3", false: "1"} {
 		inBank(t, chronos.Job{Follow: chronos.Follow{Job: "export", Each: each}}, func(_ *testing.T, b *bank) {
 			b.r.MustHandle(rig.Succeed)
@@ -194,6 +198,7 @@ func TestResumeGroupsBefore(t *testing.T) {
 }
 
 func TestWhyRepairsOnlyItsGroup(t *testing.T) {
+	rig.StoreOldFormat(t, 9) // whose pauses skip owed work
 	inBank(t, chronos.Job{Misfire: chronos.MisfireAll}, func(_ *testing.T, b *bank) {
 		b.mended = true
 		for _, name := range []string{"ann", "bob", "away"} {

@@ -93,11 +93,11 @@ func TestAudit(t *testing.T) {
 		s := &service{name: "node", out: &printer{w: io.Discard}, importStepTime: time.Second}
 		k := chronostest.New(t, chronostest.Options{Declare: func(sched *chronos.Scheduler) error { return s.declare(t.Context(), sched) }})
 		k.Advance(2 * time.Second)
-		if err := k.Scheduler().Pause(t.Context(), "tick", ""); err != nil {
-			t.Fatal(err)
+		job, err := k.Scheduler().Get(t.Context(), "tick")
+		if err == nil {
+			err = k.Scheduler().SkipRun(t.Context(), "tick", job.State.NextDue)
 		}
-		k.Advance(2 * time.Second)
-		if err := k.Scheduler().Resume(t.Context(), "tick"); err != nil {
+		if err != nil {
 			t.Fatal(err)
 		}
 		k.Advance(2 * time.Second)

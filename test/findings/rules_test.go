@@ -137,11 +137,11 @@ func TestItemIsBlockedOnlyAfterALongWait(t *testing.T) {
 
 func TestDroppedWorkSaysWhy(t *testing.T) {
 	play(t, func(s *troubles.Service) {
-		s.MustHandle(rig.Busy(time.Second))
-		s.MustPut(chronos.Job{})
+		s.MustHandle(rig.Busy(2 * time.Second))
+		s.MustPut(chronos.Job{StartDeadline: time.Second})
 		enqueue(s.Node, "job", 3, 0)
 		s.Pass(time.Minute)
-		if text := want(s.T, s.Scheduler, "dropped job")[0].Text; !strings.Contains(text, "because it was busy") {
+		if text := want(s.T, s.Scheduler, "dropped job")[0].Text; !strings.Contains(text, "after Job.StartDeadline") {
 			t.Errorf("the finding says %q", text)
 		}
 	})

@@ -288,10 +288,10 @@ var All = []Trouble{
 		Repair: (*Service).dismiss,
 	},
 	{
-		Name: "skipped items are dismissed",
+		Name: "late items are dismissed",
 		Code: "dropped", Urgency: Yellow, Job: "mail",
 		Cause: func(s *Service) {
-			s.define(chronos.Job{ID: "mail"}, rig.Busy(time.Second))
+			s.define(chronos.Job{ID: "mail", StartDeadline: 1500 * time.Millisecond}, rig.Busy(2*time.Second))
 			s.enqueue("mail", 5, plain)
 			s.Pass(15 * time.Minute)
 		},
@@ -340,15 +340,15 @@ var All = []Trouble{
 		Repair: (*Service).resume,
 	},
 	{
-		Name: "items with payloads were skipped",
+		Name: "many items have missed their deadline",
 		Code: "dropped", Urgency: Red, Job: "mail",
 		Cause: func(s *Service) {
-			s.define(chronos.Job{ID: "mail"}, rig.Busy(time.Second))
+			s.define(chronos.Job{ID: "mail", StartDeadline: 1500 * time.Millisecond}, rig.Busy(2*time.Second))
 			s.enqueue("mail", 11, plain)
 			s.Pass(15 * time.Minute)
 		},
 		Repair: func(s *Service) {
-			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "mail", Status: []chronos.Status{chronos.StatusSkipped}}))
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "mail", Status: []chronos.Status{chronos.StatusMissed}}))
 		},
 	},
 	{

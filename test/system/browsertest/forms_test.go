@@ -462,7 +462,7 @@ func askBeforeLevelRises(t *testing.T, d *desk) {
 	d.must(err)
 	d.must(d.s.Cancel(t.Context(), x.ID))
 	d.newField.Store("Job.Future")
-	d.visit("executions?stage=other")
+	d.visit("executions?status=canceled")
 	d.click("#all")
 	d.click("#dialog-confirm")
 	d.has("#level", "Job.Future")

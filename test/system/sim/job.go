@@ -106,7 +106,7 @@ func (p *plan) job() chronos.Job {
 	return chronos.Job{
 		ID: p.Job, Schedule: p.schedule(), Handler: handler, Payload: p.payload(), Labels: map[string]string{"sim": "yes"},
 		Overlap: p.Overlap, BufferMax: p.BufferMax, Misfire: p.Misfire, CatchUpMax: p.CatchUpMax, CatchUpWindow: p.Window,
-		Delivery: p.Delivery, Retry: chronos.Retry{MaxAttempts: p.Attempts, Initial: p.Initial, NoJitter: p.NoJitter},
+		Delivery: p.Delivery, Retry: chronos.Retry{MaxAttempts: max(1, p.Attempts), Initial: p.Initial, NoJitter: p.NoJitter},
 		Timeout: p.Timeout, StartDeadline: p.Deadline, Priority: p.Priority, MaxRuns: p.MaxRuns,
 		RemoveAfter: p.Remove, PauseOnFailure: p.PauseFail, Placement: p.placement(),
 		Concurrency: chronos.Concurrency{Key: p.Key, Limit: p.Places, Rate: p.Rate, Per: p.Per}, SucceedWithin: p.Within, Follow: p.follow(),

@@ -44,7 +44,7 @@ var mutants = []mutant{
 	{"a node that is cut off goes on", "internal/agent/lease.go", "(isRenewed || a.node.LeadsAlone())", "(isRenewed || true)", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"a command that is repeated is applied again", "raftfsm/internal/machine/execute_command.go", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok {", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok || true {", []string{"-nodes", "3"}, 0},
 	{"what may run once is repeated", "raftfsm/internal/machine/lost_attempts.go", "case runsAtMostOnce(job):", "case runsAtMostOnce(job) && x.Losses > 1:", nil, 0},
-	{"an overlap is not noticed", "raftfsm/internal/machine/overlap.go", "default:\n\t\treturn e.skipUnlessBehindExpired(job, exec, x, overlap)", "default:\n\t\treturn e.start(job, exec, x)", nil, 0},
+	{"an overlap is not noticed", "raftfsm/internal/machine/overlap.go", "default:\n\t\treturn e.refuseOrWait(job, exec, x, overlap)", "default:\n\t\treturn e.start(job, exec, x)", nil, 0},
 	{"a concurrency key has one place more", "raftfsm/internal/machine/concurrency_keys.go", "p.Taken >= uint64(def.ConcurrencyLimit)", "p.Taken > uint64(def.ConcurrencyLimit)", nil, 1},
 	{"repeated attempts do not count against a rate", "raftfsm/internal/machine/rate_limits.go", "\treturn e.countStart(", "\tif x.Attempts > 1 {\n\t\treturn nil\n\t}\n\treturn e.countStart(", nil, 1},
 	{"a label is not asked for", "raftfsm/internal/machine/placement.go", "return l.Key == want.key && l.Value == want.value", "return l.Key == want.key && l.Value == want.value || want.key == \"ssd\"", []string{"-nodes", "3"}, 1},
