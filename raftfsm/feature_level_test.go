@@ -44,7 +44,7 @@ func TestLostStateKeepsTheWayBack(t *testing.T) {
 		n = mustOpen(t, cfg)
 		defer n.Close()
 		noError(t, n.RaiseDue(t.Context()))
-		if n.Level() != Level {
+		if n.Level() != Level9 {
 			t.Errorf("level %d", n.Level())
 		}
 	})
@@ -55,10 +55,10 @@ func TestNextLevelWaitsForEachMember(t *testing.T) {
 		a := c.nodes["a"]
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if a.AwaitFirstLevel(ctx); ctx.Err() == nil || a.Level() != Level {
+		if a.AwaitFirstLevel(ctx); ctx.Err() == nil || a.Level() != Level9 {
 			t.Errorf("before the other founder has announced its level: level %d, %v", a.Level(), ctx.Err())
 		}
-		_, err := a.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: "b", Incarnation: 1, Features: Level}}}})
+		_, err := a.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: &Open{Node: "b", Incarnation: 1, Features: Level9}}}})
 		noError(t, err)
 		before := a.st.Index()
 		for range 2 {

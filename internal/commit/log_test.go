@@ -52,7 +52,9 @@ func withLevels(t *testing.T, known uint32, test func(t *testing.T, f *fixture))
 		node, err := raftfsm.OpenNode(raftfsm.Config{ID: "a", InMemory: true, NoCompaction: true, MaxLevel: known})
 		must(t, err)
 		defer func() { must(t, node.Close()) }()
-		test(t, newFixture(t, node))
+		f := newFixture(t, node)
+		f.apply(&raftfsm.Command{Body: &raftfsm.Command_Raise{Raise: &raftfsm.Raise{Level: raftfsm.Level}}})
+		test(t, f)
 	})
 }
 

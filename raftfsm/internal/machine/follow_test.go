@@ -125,12 +125,12 @@ func (l *ledgerOfEnds) step(c *command.Command) {
 	}
 	for _, ended := range s.last.Changes {
 		x := ended.Execution
-		if ended.Kind != command.ExecutionEnded || x.Attempts <= x.AttemptsBeforeRedrive {
+		if ended.Kind != command.ExecutionEnded || (x.Attempts <= x.AttemptsBeforeRedrive && !store.IsLateItem(x)) {
 			continue
 		}
 		for id, rec := range defs {
 			f := &followRule{job: id, Follower: &store.Follower{Follow: rec.Definition.Follow}}
-			parent := &store.Parent{Job: ended.Job, Status: x.Status, Sequence: 1}
+			parent := &store.Parent{Job: ended.Job, Status: x.Status, Sequence: 1, LateItem: store.IsLateItem(x)}
 			if f.Follow != nil && f.matches(&store.FollowNotice{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
 				l.want[rec.Generation]++
 				l.ends++
@@ -193,7 +193,7 @@ func (s *scenario) busyCommand(i int) *command.Command {
 	return s.command()
 }
 
-// TestEachEndCountedOnce: each end of an execution that ran is counted once in the ledger of each
+// TestEachEndCountedOnce: each end of an execution that ran, or of a late item, is counted once in the ledger of each
 // job that followed it at that time, whatever is edited, paused or lost in between.
 func TestEachEndCountedOnce(t *testing.T) {
 	t.Parallel()
