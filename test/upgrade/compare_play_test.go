@@ -42,10 +42,18 @@ func buildPlayer(t *testing.T, r release, flags ...string) player {
 	return player(binary)
 }
 
-// play writes the outcomes of some seeds to a directory.
-func (p player) play(t *testing.T, dir string, seeds []uint64) error {
+// play writes the outcomes of some seeds to a directory, after some rows have retold their stories.
+func (p player) play(t *testing.T, dir string, seeds []uint64, rows []intention) error {
 	cmd := command(t, dir, string(p), "-test.cpu=1")
 	for _, seed := range seeds {
+		var events [][]story.Event
+		for _, s := range story.DrawAll(seed) {
+			events = append(events, retold(s, rows))
+		}
+		data, err := json.Marshal(events)
+		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, fmt.Sprint(seed, ".events")), data, 0o600)); err != nil {
+			return err
+		}
 		cmd.Args = append(cmd.Args, fmt.Sprint(seed))
 	}
 	cmd.Env = append(cmd.Environ(), "GOGC=400")
@@ -55,18 +63,13 @@ func (p player) play(t *testing.T, dir string, seeds []uint64) error {
 	return nil
 }
 
-func playReleases(t *testing.T, earlier, later release, seeds []uint64) []story.Case {
-	return playBoth(t, buildPlayer(t, earlier), buildPlayer(t, later), seeds)
-}
-
-// playBoth lets two programs play the same stories, side by side.
-func playBoth(t *testing.T, earlier, later player, seeds []uint64) (cases []story.Case) {
+// playBoth lets two programs play the same stories, side by side. Some rows retell them for the earlier one.
+func playBoth(t *testing.T, earlier, later player, seeds []uint64, rows ...intention) (cases []story.Case) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	errs := make([]error, len(dirs))
 	var playing sync.WaitGroup
-	for i, p := range []player{earlier, later} {
-		playing.Go(func() { errs[i] = p.play(t, dirs[i], seeds) })
-	}
+	playing.Go(func() { errs[0] = earlier.play(t, dirs[0], seeds, rows) })
+	playing.Go(func() { errs[1] = later.play(t, dirs[1], seeds, nil) })
 	playing.Wait()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -74,9 +77,8 @@ func playBoth(t *testing.T, earlier, later player, seeds []uint64) (cases []stor
 	for _, seed := range seeds {
 		was := readOutcome(t, dirs[0], seed)
 		is := readOutcome(t, dirs[1], seed)
-		cases = append(cases, story.Cases(story.Draw(seed), was, is)...)
-		if cluster, exists := story.DrawCluster(seed); exists {
-			cases = append(cases, story.Cases(cluster, was, is)...)
+		for _, s := range story.DrawAll(seed) {
+			cases = append(cases, story.Cases(s, was, is)...)
 		}
 	}
 	return cases

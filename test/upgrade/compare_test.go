@@ -34,8 +34,8 @@ func TestStories(t *testing.T) {
 	}
 	earlier := release(*previous)
 	later := release(*next)
-	cases := playReleases(t, earlier, later, seeds)
 	rows := rowsBetween(t, earlier, later)
+	cases := playBoth(t, buildPlayer(t, earlier), buildPlayer(t, later), seeds, rows...)
 	checkRowsAreNarrow(t, cases, rows)
 	report(t, unintended(t, cases, rows, *stories >= fixedStories))
 }
@@ -56,7 +56,7 @@ func seedsFrom(first uint64, count int) (seeds []uint64) {
 // unintended applies the rows, and returns the cases that still differ.
 func unintended(t *testing.T, cases []story.Case, rows []intention, hasFixedStories bool) []story.Case {
 	for _, row := range rows {
-		met := story.Reconcile(cases, row.reconcile)
+		met := row.apply(cases)
 		t.Logf("intended in %d stories: %s", len(met), row.reason)
 		if hasFixedStories && (len(met) == 0 || met[0] > fixedStories) {
 			t.Errorf("none of the first %d stories shows that %s; remove the row, or draw its situation more often", fixedStories, row.reason)

@@ -2,10 +2,12 @@ package story
 
 import (
 	"context"
+	"slices"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // act lets an event happen.
@@ -31,6 +33,17 @@ func (p *player) act(e Event) {
 		if skipped := p.list(j, chronos.StatusSkipped); len(skipped) > 0 {
 			p.redrive(ctx, e, skipped[0])
 		}
+	case RunLeftOut, RunBehind:
+		open := slices.DeleteFunc(p.list(j, chronos.StatusPending, chronos.StatusRunning), func(x chronos.Execution) bool { return x.Group != e.Group })
+		if e.Action == RunLeftOut || len(open) == 1 && open[0].Attempt > 0 {
+			_, err := p.RedriveAll(ctx, chronos.Query{Job: e.Job, Group: e.Group, NeverRan: true, From: rig.Epoch.Add(e.From), To: rig.Epoch.Add(e.To)})
+			p.Must(err)
+		}
+	case SetMaxElapsed:
+		j.Job.Retry.MaxElapsed = e.To // for the next Define
+		job := p.MustGet(e.Job)
+		job.Retry.MaxElapsed = e.To
+		p.MustPut(job)
 	default:
 		answer := Answer{At: e.At, Action: e.Action, Group: e.Group}
 		answer.Error = classOf(p.request(ctx, e, &answer))
@@ -48,7 +61,7 @@ func (p *player) request(ctx context.Context, e Event, answer *Answer) (err erro
 	case e.Action == Pause && e.Group != "":
 		err = p.PauseGroup(ctx, e.Job, e.Group, "")
 	case e.Action == Pause, e.Action == Hold:
-		err = p.PauseWith(ctx, e.Job, chronos.PauseOptions{HoldAll: e.Action == Hold})
+		err = p.PauseWith(ctx, e.Job, chronos.PauseOptions{HoldAll: e.Action == Hold || e.HoldsAll})
 	case e.Action == Resume && e.Group != "":
 		err = p.ResumeGroup(ctx, e.Job, e.Group)
 	case e.Action == Resume:

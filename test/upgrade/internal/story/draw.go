@@ -39,8 +39,16 @@ type draft struct {
 	outages []Event
 }
 
-// Draw returns the story of a seed.
-func Draw(seed uint64) Story {
+// DrawAll returns the story of a seed, and that of its cluster if it has one.
+func DrawAll(seed uint64) []Story {
+	if cluster, exists := drawCluster(seed); exists {
+		return []Story{draw(seed), cluster}
+	}
+	return []Story{draw(seed)}
+}
+
+// draw returns the story of a seed whose process is alone.
+func draw(seed uint64) Story {
 	d := &draft{Story: Story{Seed: seed}}
 	d.reseed(0)
 	switch seed % 10 {

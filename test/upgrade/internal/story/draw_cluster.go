@@ -9,12 +9,12 @@ import (
 // clusterPart begins the parts of a seed's random numbers that its cluster uses.
 const clusterPart = 100
 
-// DrawCluster returns the story of a seed in which one program runs on three nodes that define different jobs. Only some
+// drawCluster returns the story of a seed in which one program runs on three nodes that define different jobs. Only some
 // seeds have one, because a cluster's idle time is expensive.
 //
 // Chance decides who leads, and moves all that follows by a few seconds. So the events keep clear of the due times, which
 // are whole minutes, and of the instants at which Chronos stops waiting for a node.
-func DrawCluster(seed uint64) (s Story, exists bool) {
+func drawCluster(seed uint64) (s Story, exists bool) {
 	if seed%6 != 0 {
 		return Story{}, false
 	}

@@ -92,6 +92,7 @@ func (d *draft) edits() {
 func (d *draft) subscriptions() {
 	d.job(Plan{Theme: Subscriptions, Work: Plain, Takes: brief, Job: chronos.Job{Misfire: d.misfire()}})
 	paused := map[string]bool{}
+	hasLeft := false
 	for _, customer := range customers {
 		signUp := Event{At: d.minute(0, 25) - 5*time.Second, Action: Schedule, Group: customer, Every: 20 * time.Minute, StartsNow: d.oneIn(3), Payload: "first account"}
 		d.add(signUp)
@@ -102,6 +103,7 @@ func (d *draft) subscriptions() {
 		until := d.minute(90, 150)
 		switch d.IntN(4) {
 		case 0:
+			hasLeft = true
 			d.add(Event{At: from, Action: Unschedule, Group: customer})
 			d.add(Event{At: pick(d, from, until), Action: Schedule, Group: customer, Every: signUp.Every, Payload: SecondAccount})
 		case 1:
@@ -116,8 +118,8 @@ func (d *draft) subscriptions() {
 		}
 	}
 	repair := pick(d, Repair, RunSkipped)
-	if paused[""] && len(paused) > 1 {
-		repair = Repair // no release promises which due times of overlapping pauses share a record, and so an ID
+	if paused[""] && (len(paused) > 1 || hasLeft) {
+		repair = Repair // no release promises which due times share a record, and so an ID, if a pause meets another or an end
 	}
 	d.add(Event{At: d.minute(175, 176), Action: repair})
 }

@@ -59,6 +59,8 @@ type Event struct {
 	Until     time.Duration // of Schedule; 0 is the default
 	Payload   string        // of Schedule
 	StartOver bool          // of Redrive
+	HoldsAll  bool          // of Pause: it holds as much as Hold
+	From, To  time.Duration // of RunLeftOut and RunBehind: the due times
 
 	LosesVolume bool // of Start: the node has an empty directory
 
@@ -105,4 +107,11 @@ const (
 	Repair     Action = "repair"          // RedriveAll with NeverRan
 
 	RepairFailed Action = "repair failed" // RedriveAll with StageFailed
+)
+
+// These actions do by hand what another release does by itself. No story draws them, and they have no Answer.
+const (
+	RunLeftOut    Action = "run left out"    // RedriveAll with NeverRan
+	RunBehind     Action = "run behind"      // the same, if the one unfinished execution of the job or group has begun
+	SetMaxElapsed Action = "set max elapsed" // to Event.To
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/chronos-go/chronos/test/upgrade/internal/story"
 )
 
-var out = flag.String("out", ".", "the `directory` that gets each outcome, in a file named after its seed")
+var out = flag.String("out", ".", "the `directory` that has the events of each seed in SEED.events, and gets its outcome in SEED")
 
 // TestPlay plays the seeds that follow the flags.
 func TestPlay(t *testing.T) {
@@ -25,11 +25,20 @@ func TestPlay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			outcome := story.Play(t, story.Draw(seed))
-			if cluster, exists := story.DrawCluster(seed); exists {
-				maps.Copy(outcome, story.Play(t, cluster))
+			var events [][]story.Event
+			data, err := os.ReadFile(filepath.Join(*out, name+".events"))
+			if err == nil {
+				err = json.Unmarshal(data, &events)
 			}
-			data, err := json.Marshal(outcome)
+			if err != nil {
+				t.Fatal(err)
+			}
+			outcome := story.Outcome{}
+			for i, s := range story.DrawAll(seed) {
+				s.Events = events[i]
+				maps.Copy(outcome, story.Play(t, s))
+			}
+			data, err = json.Marshal(outcome)
 			if err == nil {
 				err = os.WriteFile(filepath.Join(*out, name), data, 0o600)
 			}
