@@ -27,7 +27,7 @@ func TestRulesChangeWithTheLevel(t *testing.T) {
 	}
 	begin := c.work()
 	c.put("a", chronos.Job{ID: "orders", Handler: "absent"})
-	c.put("a", chronos.Job{ID: "held", Handler: "work", Parallel: 1})
+	c.put("a", chronos.Job{ID: "held", Handler: "work", Parallel: 1, Concurrency: chronos.Concurrency{Key: "held", Limit: 1}})
 	c.insist("a", order{Op: "pause", Job: chronos.Job{ID: "held"}})
 	sent := 0
 	send := func(node string) { // no node has the handler, so orders and sheds are busy with their first items
