@@ -242,8 +242,10 @@ linters:
             - fmt
             - reflect
             - slices
+            - strings
             - sync$
             - time
+            - unicode$
             - google.golang.org/protobuf/proto
             - github.com/chronos-go/chronos/dispatch$
             - github.com/chronos-go/chronos/internal/errs

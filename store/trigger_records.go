@@ -165,4 +165,3 @@ func AwaitsRetry(x *Execution) bool {
 func (r *Reader) NextJobWithOwedWork(from string) (job string, err error) {
 	return r.nextJobWith(prefixOwed, from)
 }
-
