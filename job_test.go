@@ -118,7 +118,9 @@ func TestJobFields(t *testing.T) {
 		if proto.Equal(def, base.definition(nil)) {
 			t.Errorf("Job.%s is not stored: see Job.definition", name)
 		}
-		if read := s.jobFrom(job.ID, def); !proto.Equal(def, read.definition(def)) {
+		read := s.jobFrom(job.ID, def)
+		again := read.definition(def)
+		if dropRepeatedSkip(again, &read, def); !proto.Equal(def, again) {
 			t.Errorf("Job.%s is stored, but not read back: see Scheduler.jobFrom", name)
 		}
 		changes := base.Diff(job)
