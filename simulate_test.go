@@ -486,3 +486,16 @@ func TestSimulateKnowsParallelAndPausedGroups(t *testing.T) {
 	}
 	rig.WantSame(t, "starts", got, []string{"00:00 2000", "00:00 2000", "00:01 2000", "00:00 0001paused"})
 }
+
+func TestSimulateHoldsARunByHandOnlyWithHoldAll(t *testing.T) {
+	t.Parallel()
+	from := rig.Epoch
+	byHand := chronos.Execution{Job: "job", Status: chronos.StatusPending, Due: from}
+	for _, holdsAll := range []bool{false, true} {
+		job := chronos.Job{ID: "job", State: chronos.JobState{Paused: true, HoldsAll: holdsAll}}
+		sim := simulate(t, []chronos.Job{job}, from, from.Add(time.Hour), took("job", time.Minute, chronos.StatusSucceeded), byHand)
+		if len(sim.Fires) != 1 || sim.Fires[0].Start.IsZero() != holdsAll {
+			t.Errorf("with HoldsAll %t: %+v", holdsAll, sim.Fires)
+		}
+	}
+}

@@ -116,8 +116,8 @@ func TestRollbackKeepsPauses(t *testing.T) {
 		p.MustTrigger("job", chronos.TriggerRequest{})
 		p.wantSuccesses(0)
 		p.AdvanceTo("04:30:00")
-		p.wantSuccesses(2) // with the due time after the return
-		p.wantRedriven(neverRan, 3)
+		p.wantSuccesses(3) // with the due times before and after the absence
+		p.wantRedriven(neverRan, 2)
 		p.Must(p.ResumeGroup(p.Ctx, "job", "ada"))
 		p.wantSuccesses(6)
 	})

@@ -99,3 +99,20 @@ func TestResumeEndsAllPauses(t *testing.T) {
 		}
 	})
 }
+
+// A job remembers only some actors, and must not forget the one whom its state names.
+func TestFirstOfManyActorsCanShortenItsPause(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		pause := func(actor int, until string) {
+			r.Must(r.PauseWith(chronos.WithActor(r.Ctx, fmt.Sprint("actor ", actor)), "job", chronos.PauseOptions{Until: rig.At(until)}))
+		}
+		for actor := range 12 {
+			pause(actor, "02:00:00")
+		}
+		pause(0, "01:00:00")
+		if state := r.MustGet("job").State; state.PausedBy != "actor 1" || !state.PausedUntil.Equal(rig.At("02:00:00")) {
+			t.Errorf("the job is paused by %q until %v", state.PausedBy, state.PausedUntil)
+		}
+	})
+}
