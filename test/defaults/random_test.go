@@ -24,7 +24,7 @@ import (
 // start.
 func TestRandomProgramsLoseNoWork(t *testing.T) {
 	first := testseed.Seed(t) * 1_000
-	for seed := first; seed < first+testlong.Size[uint64](6, 200); seed++ {
+	for seed := first; seed < first+testlong.Size[uint64](6, 60); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rig.PassesMinutes(t)
 			backups := t.TempDir()

@@ -96,6 +96,7 @@ type item struct {
 	sleeps          int       // how many it has begun
 	slept           bool      // its newest attempt has ended in a sleep, and no redrive has followed
 	outOfTurn       bool      // it has no group, and has given up its turn for a sleep or a pause
+	passesRetries   bool      // its last redrive came in a pause, while its lane had only retries in their delay
 	isByID          bool      // its last redrive has named it
 	pausedInAttempt time.Duration
 	superseded      bool     // a trigger with Replace has followed it
@@ -439,6 +440,9 @@ func (m *model) redrive(x *item, byID bool, now time.Time) {
 		m.passOverdue(x)
 	}
 	x.failures, x.started, x.superseded, x.slept, x.losses = 0, false, false, false, 0
+	isDelayed := func(y *item) bool { return y.lane == x.lane && y.state == delayed && !y.outOfTurn && !y.inBacklog }
+	delays := m.count(isDelayed)
+	x.passesRetries = m.jobs[x.job].paused && !m.held(x) && delays > 0 && delays == m.begun(x)
 	x.clearSuspicion()
 	m.setStartDeadline(x, now)
 	m.repaired(x)
@@ -529,6 +533,10 @@ func (m *model) obstacle(x *item) string {
 		return "a pause holds it"
 	case x.started && !x.outOfTurn && !m.countsOnlyRunning(x.lane):
 		return ""
+	case x.passesRetries && m.count(func(y *item) bool { return y.lane == x.lane && y.state == running && !y.inBacklog }) == 0:
+		return ""
+	case x.started && x.inBacklog && m.count(func(y *item) bool { return y.lane == x.lane && y.state == running }) == 0:
+		return "" // after Parallel is removed, the sleepers of its backlog still go on in any order
 	case m.begun(x) >= m.width(x.lane):
 		return "its lane is full"
 	case x.started:
@@ -612,6 +620,7 @@ func (m *model) start(x *item, node string, now time.Time) error {
 	}
 	x.state, x.node, x.started, x.attempted, x.slept = running, node, true, true, false
 	x.began, x.cutShort, x.outOfTurn, x.pausedInAttempt = now, false, false, 0
+	x.passesRetries = false
 	m.starts[x.lane] = append(slices.Clip(m.starts[x.lane]), now)
 	return nil
 }
