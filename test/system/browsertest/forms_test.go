@@ -460,9 +460,11 @@ func askBeforeLevelRises(t *testing.T, d *desk) {
 
 	x, err := d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{})
 	d.must(err)
+	_, err = d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{}) // it is skipped
+	d.must(err)
 	d.must(d.s.Cancel(t.Context(), x.ID))
 	d.newField.Store("Job.Future")
-	d.visit("executions?status=canceled")
+	d.visit("executions?stage=other")
 	d.click("#all")
 	d.click("#dialog-confirm")
 	d.has("#level", "Job.Future")

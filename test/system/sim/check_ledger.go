@@ -98,7 +98,7 @@ func (k *checker) completeUntil(dump *jobDump, p *plan) (requiredUntil, allowedU
 	state := dump.job.State
 	switch pausedAt := nanos(state.PausedAt); {
 	case state.Paused && state.PausedBy == finalPauseActor: // it was active until the simulation ended
-		return pausedAt - int64(time.Second), pausedAt + lookAhead
+		return pausedAt - int64(time.Second), max(pausedAt+lookAhead, restoredAt(dump, p))
 	case state.Paused: // paused earlier: missed due times may get their records only at a resume
 		lastRecorded := int64(0)
 		for _, r := range dump.records {
@@ -106,11 +106,21 @@ func (k *checker) completeUntil(dump *jobDump, p *plan) (requiredUntil, allowedU
 				lastRecorded = max(lastRecorded, nanos(r.Due), nanos(r.RangeTo))
 			}
 		}
-		return min(lastRecorded, pausedAt), pausedAt + lookAhead + int64(4*k.w.profile.Lease)
+		return min(lastRecorded, pausedAt), max(pausedAt+lookAhead+int64(4*k.w.profile.Lease), restoredAt(dump, p))
 	case p.At != 0: // a one-time job
 		return p.At, p.At
 	}
 	return k.dumps.at - int64(time.Second), k.dumps.at
+}
+
+// restoredAt returns when a restore has left out the due times that waited in a job's pause, 0 if none has.
+func restoredAt(dump *jobDump, p *plan) (at int64) {
+	for _, r := range dump.records {
+		if r.Reason == chronos.ReasonRestore && (p.Misfire == chronos.MisfireAll || p.At != 0) {
+			at = max(at, nanos(r.EndedAt))
+		}
+	}
+	return at
 }
 
 // maybePaused returns the intervals in which the job may have been paused, so that its due times

@@ -33,11 +33,11 @@ func countResting(s *chronos.Scheduler, job string) (n int, err error) {
 	return n, nil
 }
 
-// rightlyHeld reports whether a pause may keep an execution from ending. Any pause holds triggers with a time
-// and runs after other jobs, before their start. A job that pauses itself holds all that it has.
+// rightlyHeld reports whether a pause may keep an execution from ending. Any pause holds all but the first attempt of a
+// backfill or a run by hand. A job that pauses itself holds all that it has.
 func (k *checker) rightlyHeld(id string, dump *jobDump, p *plan, r chronos.Execution) bool {
-	unstarted := !r.Ran() || k.redriven[r.ID]
-	heldByAny := unstarted && (!r.At.IsZero() || r.Origin == chronos.OriginFollow)
+	isByHand := r.Origin == chronos.OriginTrigger && !r.HasPayload && r.At.IsZero() && r.Group == ""
+	heldByAny := r.Ran() || k.redriven[r.ID] || !isByHand && r.Origin != chronos.OriginBackfill
 	mayPauseItself := p.PauseFail || !isNeverEdited(id)
 	return dump.job.State.Paused && restsInPause(r, dump.records) && (heldByAny || mayPauseItself || r.Waiting == chronos.WaitingOverlap)
 }
