@@ -449,7 +449,7 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 	for range 50 {
 		wg.Go(call)
 	}
-	time.Sleep(time.Second)
+	time.Sleep(time.Second - time.Millisecond) // not at the instant at which Raft gives up
 	full.Store(true)
 	for range 50 {
 		wg.Go(call)
