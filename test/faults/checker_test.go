@@ -235,7 +235,8 @@ func (k *checker) checkRows(id string, j *jobDump) {
 		if r.Status == "running" {
 			k.fault("stuck", id, r.Due, "held by a process that has ended: %s", r)
 		}
-		if k.settled && !final && !r.IsHeld {
+		isBehindHeld := r.IsBehind && slices.ContainsFunc(j.Rows, func(other rowDump) bool { return other.IsHeld })
+		if k.settled && !final && !r.IsHeld && !isBehindHeld {
 			k.fault("stuck", id, r.Due, "unfinished at the end: %s", r)
 		}
 		if r.Status == "lost" && !p.AtMostOnce {

@@ -314,17 +314,28 @@ func (c *child) bringToRest() error {
 	return c.awaitEnds(ctx, began.Add(settleLimit))
 }
 
-// unheld describes the unfinished executions that no pause holds, of those created before a time.
+// unheld describes the unfinished executions that no pause holds, of those created before a time. It leaves out the
+// backfills behind other executions, because a job that allows overlaps may never be idle.
 func (c *child) unheld(ctx context.Context, before time.Time) (all []string, _ error) {
+	var unfinished []chronos.Execution
+	isBusy := map[string]bool{}
 	for x, err := range c.scheduler.Executions(ctx, chronos.Query{Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning}}) {
 		if err != nil {
 			return nil, err
 		}
-		if x.CreatedAt.Before(before) && x.Waiting != chronos.WaitingPaused {
+		unfinished = append(unfinished, x)
+		isBusy[x.Job] = isBusy[x.Job] || x.Waiting != chronos.WaitingOverlap
+	}
+	for _, x := range unfinished {
+		if x.CreatedAt.Before(before) && x.Waiting != chronos.WaitingPaused && (!isWaitingBackfill(x) || !isBusy[x.Job]) {
 			all = append(all, fmt.Sprintf("%s: %s for %q, attempt %d, ready in %v: %s", x.ID, x.Stage, x.Waiting, x.Attempt, time.Until(x.ReadyAt), x.Error))
 		}
 	}
 	return all, nil
+}
+
+func isWaitingBackfill(x chronos.Execution) bool {
+	return x.Origin == chronos.OriginBackfill && x.Waiting == chronos.WaitingOverlap
 }
 
 // awaitEnds polls until the executions that were created before a time have ended, or a pause holds them.

@@ -49,6 +49,7 @@ type rowDump struct {
 	Count           int
 	Floor           bool
 	IsHeld          bool // by a pause
+	IsBehind        bool // it is a backfill that waits for others of its job
 	Origin          chronos.Origin
 	Status          chronos.Status
 	Reason          chronos.Reason
@@ -175,6 +176,7 @@ func rowFrom(x chronos.Execution) rowDump {
 		Floor: x.CountIsFloor, Origin: x.Origin, Status: x.Status, Reason: x.Reason, Attempt: x.Attempt,
 		Elided: x.Elided, Token: x.FencingToken, Node: x.Node, Key: x.Key, Actor: x.Actor,
 		Created: nanos(x.CreatedAt), Ended: nanos(x.EndedAt), IsHeld: x.Waiting == chronos.WaitingPaused,
+		IsBehind: isWaitingBackfill(x),
 	}
 	for _, a := range x.Attempts {
 		r.Tokens, r.Ends = append(r.Tokens, a.FencingToken), append(r.Ends, a.Status)
