@@ -246,6 +246,17 @@ func (c *crowd) verify(m *member) {
 func checkJobsAreFree(r *store.Reader) error {
 	for i := range *crowdJobs {
 		job := trap.JobID(i)
+		var isHeld bool
+		err := r.Executions(job, "", func(_ string, x *store.Execution) (bool, error) {
+			isHeld = x.Wait == store.Wait_WAIT_PAUSE
+			return !isHeld, nil
+		})
+		if err != nil {
+			return err
+		}
+		if isHeld { // by the last pause
+			continue
+		}
 		state, stateErr := r.Schedule(job)
 		lock, lockErr := r.Lock(job)
 		if err := errors.Join(stateErr, lockErr); err != nil {
@@ -256,6 +267,9 @@ func checkJobsAreFree(r *store.Reader) error {
 		}
 	}
 	return r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
+		if x, err := r.Execution(job, exec); err != nil || x.GetWait() == store.Wait_WAIT_PAUSE {
+			return true, err
+		}
 		return false, fmt.Errorf("%s of %s has ended, but is listed as active", exec, job)
 	})
 }
