@@ -3,7 +3,7 @@ package defaults
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -148,23 +148,55 @@ func inDebouncer(t *testing.T, test func(*rig.Node, *diary)) {
 
 func TestNewestItemStillWinsAfterAPause(t *testing.T) {
 	for _, held := range []int{4, 500} { // one log entry releases fewer than 500
+		for after, want := range map[time.Duration]string{0: "[999]", 500 * time.Millisecond: "[999]", 5 * time.Second: fmt.Sprintf("[%d] [999]", held-1)} {
+			inDebouncer(t, func(r *rig.Node, d *diary) {
+				var items []chronos.TriggerRequest
+				for i := range held {
+					items = append(items, item(i))
+				}
+				_, err := r.TriggerAll(r.Ctx, "job", items)
+				r.Must(errors.Join(err, r.Resume(r.Ctx, "job")))
+				time.Sleep(after)
+				r.MustTrigger("job", item(999))
+				time.Sleep(10 * time.Second)
+				d.want(t, fmt.Sprint("successes of ", held, " held items, and one after ", after), want)
+			})
+		}
+	}
+}
+
+func TestNewItemEndsARepairAndTheItemBehindIt(t *testing.T) {
+	for _, isResumedFirst := range []bool{false, true} {
 		inDebouncer(t, func(r *rig.Node, d *diary) {
-			for i := range held {
-				r.MustTrigger("job", item(i))
-				time.Sleep(time.Millisecond)
-			}
-			r.Must(r.Resume(r.Ctx, "job"))
-			r.MustTrigger("job", item(999))
-			time.Sleep(10 * time.Second)
-			r.MustTrigger("job", item(1000))
+			old := r.MustTrigger("job", item(1))
+			r.Must(r.Cancel(r.Ctx, old.ID))
+			r.MustTrigger("job", item(2))
+			_, err := r.Redrive(r.Ctx, old.ID)
+			r.Must(err)
 			time.Sleep(time.Millisecond)
-			r.MustTrigger("job", item(1001))
-			time.Sleep(10 * time.Second)
-			if n := len(d.lines); n > 3 || !slices.Equal(d.lines[n-2:], []string{"[999]", "[1001]"}) {
-				t.Errorf("of %d held items and later ones, these succeeded: %v", held, d.lines)
+			if isResumedFirst {
+				r.Must(r.Resume(r.Ctx, "job"))
 			}
+			r.MustTrigger("job", item(3))
+			r.Must(r.Resume(r.Ctx, "job"))
+			time.Sleep(10 * time.Second)
+			d.want(t, "successes", "[3]")
 		})
 	}
+}
+
+func TestParallelItemsReplaceNoHeldItem(t *testing.T) {
+	inDebouncer(t, func(r *rig.Node, d *diary) {
+		r.MustTrigger("job", item(0))
+		r.MustPut(chronos.Job{Overlap: chronos.OverlapCancelOther, Parallel: 1})
+		for i := range 3 {
+			time.Sleep(time.Millisecond)
+			r.MustTrigger("job", item(1+i))
+		}
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(10 * time.Second)
+		d.want(t, "successes", "[0] [1] [2] [3]")
+	})
 }
 
 func TestHeldItemCancelsNoLaterRepair(t *testing.T) {

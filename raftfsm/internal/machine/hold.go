@@ -162,7 +162,7 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 }
 
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
-// queue, whatever its overlap policy: a pause skips nothing that it has held. But see replaced_items.go.
+// queue, whatever its overlap policy: a pause skips nothing that it has held.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
 	// An execution that is held aside cannot be preempted. The sweep preempts the others; doing that here would need
 	// a new level rule.

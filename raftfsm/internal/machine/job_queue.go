@@ -118,7 +118,7 @@ func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
 	if o := e.obstacleTo(job, x, forActiveOnly); o != noObstacle {
 		err = e.stopAt(o, job, exec, x)
 	} else {
-		err = e.startUnlessReplaced(job, queue, exec, x)
+		err = e.startAfterWaiting(job, exec, x)
 	}
 	if err != nil {
 		return false, err

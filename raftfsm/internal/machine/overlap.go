@@ -68,17 +68,15 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	} else if passes {
 		return e.start(job, exec, x)
 	}
+	if err := e.cancelReplaced(job, x); err != nil {
+		return err
+	}
 	overlapping := e.countOverlapping(job, x.Target)
 	if overlap == store.Overlap_OVERLAP_QUEUE {
 		othersAreQueued := e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0
 		if overlapping > 0 || othersAreQueued || e.isReleasing(job) {
 			return e.waitInJobQueue(job, exec, x)
 		}
-	}
-	if waits, err := e.waitsBehindReleased(job, x); err != nil {
-		return err
-	} else if waits {
-		return e.waitInJobQueue(job, exec, x)
 	}
 	if overlapping == 0 {
 		return e.start(job, exec, x)

@@ -2,47 +2,53 @@ package machine
 
 import "github.com/chronos-go/chronos/store"
 
-// Of items that cancel or terminate each other, the newest wins. After a pause they are in their job's queue, where no
-// newer item reaches them. So newer ones join them there, and an item leaves the queue canceled if another waits behind it.
+// Of items that cancel or terminate each other, the newest wins. Its policy reaches only active and buffered executions.
+// So it also cancels the item that a pause holds, or has released into the job's queue. Otherwise that would run after it.
 
-// replacesOlder reports whether an execution is a new item that ends the others of its job.
-func (e *entry) replacesOlder(job *jobState, x *store.Execution) bool {
+// replacedQueueMax is the length up to which a queue is searched for such items. A longer one is the backlog of a bulk
+// redrive or of an earlier policy, and runs in its order.
+const replacedQueueMax = 16
+
+// isReplaceable reports whether an execution is a new item that ends the others of its job, and so may be ended by them.
+func isReplaceable(def *store.Definition, x *store.Execution) bool {
 	isNewItem := x.Origin == store.Origin_ORIGIN_TRIGGER && x.Attempts == 0 && x.Redriven == store.Redriven_REDRIVEN_NONE
-	return isNewItem && job.exists() && !job.state.Paused && endsOthers(overlapOf(job.definition(), x)) && e.follows(pauseHoldsEveryAttempt)
+	return isNewItem && !isTimedTrigger(x) && !isGrouped(x) && !runsInParallel(def, x) && endsOthers(overlapOf(def, x))
 }
 
-// waitsBehindReleased reports whether a new item would otherwise run before older ones that it replaces.
-func (e *entry) waitsBehindReleased(job *jobState, x *store.Execution) (bool, error) {
-	if !e.replacesOlder(job, x) {
-		return false, nil
+// cancelReplaced cancels the waiting items that a new one replaces. A run by hand in a pause only tries a repair, and
+// replaces none.
+func (e *entry) cancelReplaced(job *jobState, x *store.Execution) error {
+	triesRepair := job.state.Paused && !e.pauseHolds(job, x)
+	if !e.follows(pauseHoldsEveryAttempt) || !isReplaceable(job.definition(), x) || triesRepair {
+		return nil
 	}
-	if e.isReleasing(job) {
-		return true, nil
+	if err := e.cancelReplacedIn(job, x, heldQueue(job.id), e.m.held[job.id]); err != nil {
+		return err
 	}
-	return e.queuedReplacesOlder(job, jobQueue(job.id, x.Target), 1)
+	queue := jobQueue(job.id, x.Target)
+	return e.cancelReplacedIn(job, x, queue, e.m.waitingInJobQueue[queue])
 }
 
-// queuedReplacesOlder is replacesOlder for the execution at a place in a job's queue, counted from 1.
-func (e *entry) queuedReplacesOlder(job *jobState, queue string, place int) (bool, error) {
-	if e.m.waitingInJobQueue[queue] < place {
-		return false, nil
+func (e *entry) cancelReplacedIn(job *jobState, x *store.Execution, queue string, length int) error {
+	if length == 0 || length > replacedQueueMax {
+		return nil
 	}
-	head, err := e.queueHead(queue, int64(place))
-	if err != nil || len(head) < place {
-		return false, err
+	waiting, err := e.queueHead(queue, int64(length))
+	if err != nil {
+		return err
 	}
-	x, err := e.loadWaiting(job.id, head[place-1].Exec, waitsInJobQueue)
-	return err == nil && e.replacesOlder(job, x), err
-}
-
-// startUnlessReplaced starts the first execution in a job's queue, or cancels it for the second.
-func (e *entry) startUnlessReplaced(job *jobState, queue, exec string, x *store.Execution) error {
-	if e.replacesOlder(job, x) {
-		if isReplaced, err := e.queuedReplacesOlder(job, queue, 2); err != nil {
+	for _, w := range waiting {
+		older, err := e.tx.Execution(job.id, w.Exec)
+		if err != nil {
 			return err
-		} else if isReplaced {
-			return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_OVERLAP)
 		}
+		if older == nil || older.Target != x.Target || !isReplaceable(job.definition(), older) {
+			continue
+		}
+		if err := e.endWithoutStartingNext(job, w.Exec, older, store.Status_STATUS_CANCELED, store.Reason_REASON_OVERLAP); err != nil {
+			return err
+		}
+		e.countWork(older)
 	}
-	return e.startAfterWaiting(job, exec, x)
+	return nil
 }
