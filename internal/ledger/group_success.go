@@ -13,6 +13,7 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	var x, named *store.Execution
 	var state *store.Schedule
 	var schedule *store.GroupSchedule
+	var record *store.Job
 	err := s.View(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); x == nil {
 			return err
@@ -21,6 +22,9 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 			return err
 		}
 		if state, err = r.Schedule(job); err != nil {
+			return err
+		}
+		if record, err = r.Job(job); err != nil {
 			return err
 		}
 		schedule, err = r.GroupSchedule(job, x.Group)
@@ -43,7 +47,7 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	all := Query{Job: job, Group: x.Group, Statuses: succeeded, Due: store.Always, Ended: store.Always, Limit: successesRead, WithoutReasons: true}
 	earlier := all
 	earlier.Due.To = max(x.Due, x.TriggerTime) // this also spares the items that wait behind x
-	row, err := firstOwn(ctx, s, earlier, func(old *store.Execution) bool { return isOwn(old) && beganBefore(old, x) })
+	row, err := firstOwn(ctx, s, earlier, func(old *store.Execution) bool { return isOwn(old) && cameBefore(old, x, record.GetDefinition()) })
 	if row.Record == nil {
 		row = fixed
 	}
@@ -56,11 +60,19 @@ func SuccessOfGroup(ctx context.Context, s Source, job, exec string) (Row, error
 	return row, err
 }
 
-// beganBefore reports whether the last attempt of a success began before the first one of x, so that all attempts of x get
-// the same success. Lost attempts do not count, because the crash may also have made the item ahead of x run again.
-func beganBefore(success, x *store.Execution) bool {
+// cameBefore reports whether a success was there at the first attempt of x, so that all attempts of x get the same one. Lost
+// attempts do not count, because the crash may also have made the item ahead of x run again.
+func cameBefore(success, x *store.Execution, def *store.Definition) bool {
 	first := slices.IndexFunc(x.History, func(a *store.Attempt) bool { return a.Status != store.Status_STATUS_LOST })
-	return first < 0 || store.NewestAttempt(success).GetToken() < x.History[first].Token
+	allowsAll := slices.Contains([]store.Overlap{x.Overlap, def.GetTriggerOverlap(), def.GetOverlap()}, store.Overlap_OVERLAP_ALLOW_ALL)
+	switch {
+	case first < 0:
+		return true
+	case def.GetPerGroup() > 1, def.GetPerGroup() == 0 && allowsAll:
+		return success.EndedAt <= x.History[first].Started
+	}
+	// In a group that runs one at a time, tokens give the order without comparing the clocks of nodes.
+	return store.NewestAttempt(success).GetToken() < x.History[first].Token
 }
 
 // firstOwn returns the first execution of a list that isOwn accepts. The row has no record if there is none.

@@ -176,3 +176,30 @@ func TestItemsOfOneCallContinueFromEachOther(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryGetsNoSuccessThatRanBesideIt(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var got []string
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			chronos.SetOutput(ctx, x.Payload)
+			if string(x.Payload) != "retried" {
+				return rig.Busy(2*time.Second)(ctx, x)
+			}
+			previous, _ := chronos.PreviousSuccess(ctx)
+			got = append(got, string(previous.Output))
+			return rig.ErrBoom
+		})
+		r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}, Retry: chronos.Retry{MaxAttempts: 2, Initial: 5 * time.Second, NoJitter: true}})
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "g", Payload: []byte("earlier")})
+		time.Sleep(3 * time.Second)
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "g", Payload: []byte("beside")})
+		time.Sleep(time.Second)
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "g", Payload: []byte("retried")})
+		time.Sleep(10 * time.Second)
+		r.Stop()
+		if want := []string{"earlier", "earlier"}; !slices.Equal(got, want) {
+			t.Errorf("the attempts have continued from %q, want %q", got, want)
+		}
+	})
+}
