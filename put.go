@@ -226,8 +226,9 @@ func dropRepeatedSkip(def *store.Definition, job *Job, old *store.Definition) {
 	if mayRepeat && store.SkipIsChosen(def) {
 		store.UnchooseSkip(def)
 	}
-	getsMisfireAll := old != nil && old.Misfire != store.Misfire_MISFIRE_ALL && job.Misfire == MisfireAll
-	if mayRepeat && getsMisfireAll && job.Overlap == OverlapSkip && job.State.Generation != 0 {
+	// A read shows no Overlap once late runs queue. So only the same edit again, without a version, still has the default.
+	getsMisfireAll := old.GetMisfire() != store.Misfire_MISFIRE_ALL || (old.GetQueueLateRuns() && job.Version == 0)
+	if mayRepeat && job.Misfire == MisfireAll && getsMisfireAll && job.Overlap == OverlapSkip && job.State.Generation != 0 {
 		def.QueueLateRuns = true
 	}
 }

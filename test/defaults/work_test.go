@@ -295,7 +295,8 @@ func TestEditToMisfireAllRunsEachDueTime(t *testing.T) {
 		r.MustHandle(rig.Busy(time.Minute))
 		r.MustPut(chronos.Job{Schedule: chronos.Cron("30 * * * *")})
 		job := r.MustGet("job")
-		job.Misfire = chronos.MisfireAll
+		job.Misfire, job.Version = chronos.MisfireAll, 0
+		r.MustPut(job)
 		r.MustPut(job)
 		r.AdvanceTo("03:00:00")
 		r.Start()
