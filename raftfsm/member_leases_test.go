@@ -30,6 +30,8 @@ func TestQuestionsWhileRaftEnds(t *testing.T) {
 		}
 		c.start("a", "b", "c")
 		defer c.close()
+		c.leader()
+		time.Sleep(5 * time.Second) // a change of seats that is under way would hold up the transfers before they ask Raft
 		lead := c.nodes[c.leader()]
 		hangs.Store(lead)
 		var asked sync.WaitGroup
