@@ -59,7 +59,10 @@ func survivesShortage(t *testing.T, o Options, begin, end func(), cause string) 
 	end()
 	for errors.Is(s.Flush(), ErrDiskFull) { // the watch may be pausing Badger
 	}
-	if err := errors.Join(putLarge(t, s, 50), s.Verify(t.Context())); err != nil || s.guard.Full() {
+	for err = putLarge(t, s, 50); errors.Is(err, ErrPausing); { // the watch may have measured before the end
+		err = s.Flush()
+	}
+	if err := errors.Join(err, s.Verify(t.Context())); err != nil || s.guard.Full() {
 		t.Fatalf("afterwards: %v", err)
 	}
 	want := s.Applied()
