@@ -229,3 +229,43 @@ func TestExpiryInThePauseOfAGroupPausesNoJob(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyItemsThatEndEachOtherAreReplaced(t *testing.T) {
+	plain := item(1)
+	with := func(edit func(*chronos.TriggerRequest)) chronos.TriggerRequest {
+		req := item(2)
+		edit(&req)
+		return req
+	}
+	queued := with(func(req *chronos.TriggerRequest) { req.Overlap = chronos.OverlapQueue })
+	canceling := with(func(req *chronos.TriggerRequest) { req.Overlap = chronos.OverlapCancelOther })
+	delayed := with(func(req *chronos.TriggerRequest) {
+		req.Overlap, req.At = chronos.OverlapCancelOther, rig.Epoch.Add(time.Second)
+	})
+	for name, c := range map[string]struct {
+		older, newer chronos.TriggerRequest
+		parallel     int
+		want         chronos.Status
+	}{
+		"both end others":       {plain, plain, 0, chronos.StatusCanceled},
+		"the older one queues":  {queued, plain, 0, chronos.StatusPending},
+		"the newer one queues":  {plain, queued, 0, chronos.StatusPending},
+		"the older is delayed":  {delayed, plain, 0, chronos.StatusPending},
+		"the older has a group": {with(func(req *chronos.TriggerRequest) { req.Group = "g" }), plain, 0, chronos.StatusPending},
+		"the job gets Parallel": {plain, canceling, 2, chronos.StatusPending},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inDebouncer(t, func(r *rig.Node, _ *diary) {
+				id := r.MustTrigger("job", c.older).ID
+				time.Sleep(2 * time.Second)
+				if c.parallel > 0 {
+					r.MustPut(chronos.Job{Overlap: chronos.OverlapCancelOther, Parallel: c.parallel})
+				}
+				r.MustTrigger("job", c.newer)
+				if got := r.MustExecution(id).Status; got != c.want {
+					r.T.Errorf("the older item is %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}

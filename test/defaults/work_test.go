@@ -304,3 +304,27 @@ func TestEditToMisfireAllRunsEachDueTime(t *testing.T) {
 		r.WantStarts("03:00:00 03:01:00 03:02:00")
 	})
 }
+
+// A read shows no Overlap if late runs queue.
+func TestOverlapSkipStaysUnlessAReadJobGetsMisfireAll(t *testing.T) {
+	skipping := chronos.Job{Schedule: yearly, Misfire: chronos.MisfireAll, Overlap: chronos.OverlapSkip}
+	for name, c := range map[string]struct {
+		stored chronos.Job
+		edit   func(*chronos.Job)
+	}{
+		"the default is put back": {chronos.Job{Schedule: yearly}, func(*chronos.Job) {}},
+		"a choice is put back":    {skipping, func(*chronos.Job) {}},
+		"both are written":        {chronos.Job{Schedule: yearly}, func(j *chronos.Job) { *j = skipping }},
+		"an edit chooses it":      {chronos.Job{Schedule: yearly, Misfire: chronos.MisfireAll}, func(j *chronos.Job) { j.Overlap = chronos.OverlapSkip }},
+	} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.MustPut(c.stored)
+			job := r.MustGet("job")
+			c.edit(&job)
+			r.MustPut(job)
+			if got := r.MustGet("job").Overlap; got != chronos.OverlapSkip {
+				t.Errorf("%s: the job has the Overlap %q", name, got)
+			}
+		})
+	}
+}
