@@ -9,7 +9,7 @@ import (
 
 // The tests of a dead database prove nothing unless the server is really gone, and comes back with its data.
 func TestServersGoDownAndComeBack(t *testing.T) {
-	for driver, start := range map[string]func(*testing.T) *testdb.Server{"pgx": testdb.PostgresServer, "mysql": testdb.MariaDBServer} {
+	for driver, start := range map[string]func(*testing.T) *testdb.Server{"pgx": testdb.PostgresServer, "mysql": testdb.MySQLServer} {
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()
 			server := start(t)

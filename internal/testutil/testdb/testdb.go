@@ -1,7 +1,7 @@
 // Package testdb starts database servers for tests, from the packages postgresql, mariadb-server and
-// redis-server of Debian. Each test has a server of its own, which ends with the test. PostgreSQL and
-// MariaDB listen on loopback, with a random password, and Redis on a Unix socket. A test whose server
-// is not installed is skipped, or fails if CHRONOS_DATABASES=required.
+// redis-server of Debian, or the MySQL that CHRONOS_MYSQLD names. Each test has a server of its own, which
+// ends with the test. Redis listens on a Unix socket, and the others on loopback, with a random password.
+// A test whose server is not installed is skipped, or fails if CHRONOS_DATABASES=required.
 package testdb
 
 import (
