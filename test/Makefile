@@ -210,11 +210,15 @@ TRANSACTIONS ?= 10000
 # The three databases mostly wait, so they run at the same time.
 OUTBOX = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C ../examples/outbox ./campaign -tags campaign -count=1 -timeout 2h -v -parallel 3
 
-.PHONY: outbox outbox-ci
+.PHONY: outbox outbox-ci outbox-mysql
 outbox: # TRANSACTIONS on each of SQLite, PostgreSQL and MariaDB, while relays are killed and the database restarts
 	$(OUTBOX) -transactions $(TRANSACTIONS)
 outbox-ci: # each kind of fault once
 	$(OUTBOX) -transactions 600
+outbox-mysql: # the relay's tests and the campaign on MySQL itself; CHRONOS_MYSQLD names its mysqld
+	@: $${CHRONOS_MYSQLD:?name the mysqld of MySQL, or run .ci/nightly mysql}
+	$(GO) test -C ../examples/outbox . ./relaytest -count=1 -timeout 30m -run '/^mysql$$'
+	$(OUTBOX) -run '/^mysql$$' -transactions $(TRANSACTIONS)
 
 ## A service
 

@@ -33,6 +33,7 @@ jobs:
           - rollouts
           - backups
           - outbox
+          - mysql
           - week
           - guest
           - lives
@@ -51,7 +52,7 @@ jobs:
           fetch-depth: 0 # upgrades and apidiff build the last release
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
-      - if: contains(matrix.sections, 'backups') # for the S3 server
+      - if: contains(matrix.sections, 'backups') || contains(matrix.sections, 'mysql') # for the S3 server, and MySQL
         uses: mamba-org/setup-micromamba@v3
         with: {init-shell: none}
       - run: .ci/nightly ${{ matrix.sections }}

@@ -1,6 +1,6 @@
 //go:build campaign
 
-// Package campaign breaks an outbox under load, on SQLite, PostgreSQL and MariaDB. Eight writers commit and roll back,
+// Package campaign breaks an outbox under load, on SQLite, PostgreSQL and MySQL. Eight writers commit and roll back,
 // while the three nodes of a cluster, which all relay, are killed, and the database is restarted. In the end, no row is
 // lost, doubled or out of order. Run it with "make outbox".
 package campaign

@@ -56,7 +56,7 @@ func startDatabase(t *testing.T, dialect outbox.Dialect) *database {
 		db.address = address{dialect, "pgx", db.server.Source}
 	case outbox.MySQL:
 		must(t, mysql.SetLogger(&mysql.NopLogger{})) // it would print each broken connection
-		db.server = testdb.MariaDBServer(t)
+		db.server = testdb.MySQLServer(t)
 		db.address = address{dialect, "mysql", db.server.Source}
 	}
 	var err error
