@@ -139,6 +139,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutPayload":    func(tx *store.Tx) error { return tx.PutPayload(id, exec, nil) },
 		"PutPlaces":     func(tx *store.Tx) error { return tx.PutPlaces(strings.Repeat("k", maxKeyName), &store.Places{}) },
 		"PutRetention":  func(tx *store.Tx) error { return tx.PutRetention(&store.Retention{}) },
+		"PutFence":      func(tx *store.Tx) error { return tx.PutFence(math.MaxUint32, &store.Fence{}) },
 		"PutResults":    func(tx *store.Tx) error { return tx.PutResults(math.MaxUint64, &store.Answers{}) },
 		"PutSchedule":   func(tx *store.Tx) error { return tx.PutSchedule(id, &store.Schedule{}) },
 		"PutSession":    func(tx *store.Tx) error { return tx.PutSession(node, &store.Session{}) },

@@ -87,6 +87,12 @@ type (
 	DropResults = command.DropResults
 	// NoteRetention stores the limits of history that a program has set.
 	NoteRetention = command.NoteRetention
+	// Guard stops a command if its row of an outbox may be void, or has had its effect.
+	Guard = command.Guard
+	// Fence refuses the commands for rows that relays have read before it.
+	Fence = command.Fence
+	// Receipt notes that a row of an outbox has had its effect.
+	Receipt = command.Receipt
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
 	// LeftOut says what an edit's new schedule does not run.
@@ -167,6 +173,8 @@ type (
 	Command_Redrive        = command.Command_Redrive
 	Command_MakeUp         = command.Command_MakeUp
 	Command_NoteRetention  = command.Command_NoteRetention
+	Command_Fence          = command.Command_Fence
+	Command_Receipt        = command.Command_Receipt
 	Command_DropResults    = command.Command_DropResults
 	Command_KeepPayload    = command.Command_KeepPayload
 	Command_Barrier        = command.Command_Barrier

@@ -215,8 +215,8 @@ func isSkippedByLoad(key []byte) bool { return isSkippedKind(string(segmentOf(ke
 // isSkippedKind is isSkippedByLoad for all records with a prefix.
 func isSkippedKind(prefix string) bool {
 	switch prefix {
-	case prefixLocks, prefixHeld, prefixNodes, prefixResults:
-		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
+	case prefixLocks, prefixHeld, prefixNodes, prefixResults, prefixFences:
+		return true // locks, sessions, answers and fences belong to the old scheduler's nodes and callers
 	case prefixSweeps:
 		return true // a restore ends the executions that they are about
 	case prefixEnds, prefixEvents:

@@ -44,13 +44,13 @@ func (t *Tx) InheritBackupClaims(now int64) error {
 func NeverUsed(a *Applied) bool { return a.GetSequence() == 0 }
 
 // ContentDigest returns a checksum that changes with the jobs and their history. It leaves out the records
-// that change while nothing happens that a backup would keep: sessions, locks, answers and claims.
+// that change while nothing happens that a backup would keep: sessions, locks, answers, fences and claims.
 func (sn *Snapshot) ContentDigest() (uint64, error) {
 	if sn.err != nil {
 		return 0, sn.err
 	}
 	digest := sn.r.view.Applied.GetDigest()
-	for _, prefix := range []string{prefixBackups, prefixHeld, prefixNodes, prefixResults} {
+	for _, prefix := range []string{prefixBackups, prefixHeld, prefixNodes, prefixResults, prefixFences} {
 		part, err := sn.r.digestOf([]byte(prefix))
 		if err != nil {
 			return 0, sn.s.noteDamage(err)

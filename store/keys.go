@@ -60,6 +60,7 @@ const (
 	prefixNotableLists    = "actiontotals/"   // counts of the notable changes
 	prefixPruned          = "pruned/"         // up to when retention has removed executions
 	prefixRetention       = "retention/"      // the limits of history that programs have set
+	prefixFences          = "fences/"         // when rows of outboxes have last become void
 	prefixBackfills       = "backfills/"      // how far backfills have come
 	prefixKinds           = "kinds/"          // kinds of work, and what each has done
 	prefixEvents          = "events/"         // what log entries have changed, by number

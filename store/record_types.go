@@ -85,6 +85,8 @@ type (
 	Pruned = record.Pruned
 	// Retention is the record retention/last: the limits of history that programs have last set in their options.
 	Retention = record.Retention
+	// Fence is the record fences/{number}: when rows of an outbox have last become void.
+	Fence = record.Fence
 	// Events is the record events/{number of the first}: what a log entry has changed.
 	Events = record.Events
 	// RemovedEvents is the record indexes/events: the newest event that retention has removed.

@@ -149,6 +149,8 @@ type Command struct {
 	// The ID of the execution whose handler sends the command. If that execution is erased, the command is refused.
 	// From feature level 7 on.
 	Sender string `protobuf:"bytes,191,opt,name=sender,proto3" json:"sender,omitempty"`
+	// Set if a relay sends the command for a row of an outbox. From feature level 10 on.
+	Guard *Guard `protobuf:"bytes,192,opt,name=guard,proto3" json:"guard,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_Put
@@ -202,6 +204,8 @@ type Command struct {
 	//	*Command_KeepPayload
 	//	*Command_DropResults
 	//	*Command_NoteRetention
+	//	*Command_Fence
+	//	*Command_Receipt
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -277,6 +281,13 @@ func (x *Command) GetSender() string {
 		return x.Sender
 	}
 	return ""
+}
+
+func (x *Command) GetGuard() *Guard {
+	if x != nil {
+		return x.Guard
+	}
+	return nil
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -745,6 +756,24 @@ func (x *Command) GetNoteRetention() *NoteRetention {
 	return nil
 }
 
+func (x *Command) GetFence() *Fence {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Fence); ok {
+			return x.Fence
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetReceipt() *Receipt {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Receipt); ok {
+			return x.Receipt
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -953,6 +982,14 @@ type Command_NoteRetention struct {
 	NoteRetention *NoteRetention `protobuf:"bytes,215,opt,name=note_retention,json=noteRetention,proto3,oneof"`
 }
 
+type Command_Fence struct {
+	Fence *Fence `protobuf:"bytes,220,opt,name=fence,proto3,oneof"`
+}
+
+type Command_Receipt struct {
+	Receipt *Receipt `protobuf:"bytes,221,opt,name=receipt,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1054,6 +1091,10 @@ func (*Command_KeepPayload) isCommand_Body() {}
 func (*Command_DropResults) isCommand_Body() {}
 
 func (*Command_NoteRetention) isCommand_Body() {}
+
+func (*Command_Fence) isCommand_Body() {}
+
+func (*Command_Receipt) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -1807,6 +1848,7 @@ type Trigger struct {
 	MaxAttempts      int32 `protobuf:"varint,29,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`                  // 0 = the job's
 	Timeout          int64 `protobuf:"varint,30,opt,name=timeout,proto3" json:"timeout,omitempty"`                                             // 0 = the job's
 	PayloadIsImplied bool  `protobuf:"varint,31,opt,name=payload_is_implied,json=payloadIsImplied,proto3" json:"payload_is_implied,omitempty"` // it is that of the group's schedule, or {} for a type without fields. From feature level 10 on
+	Due              int64 `protobuf:"varint,32,opt,name=due,proto3" json:"due,omitempty"`                                                     // the time of the call, if a relay sends the command later; execution begins with it. From feature level 10 on
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1965,6 +2007,13 @@ func (x *Trigger) GetPayloadIsImplied() bool {
 		return x.PayloadIsImplied
 	}
 	return false
+}
+
+func (x *Trigger) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
 }
 
 // PauseGroup keeps all executions of a group from their next attempt. From feature level 6 on.
@@ -5522,6 +5571,173 @@ func (x *NoteRetention) GetInherited() *store.Retention {
 	return nil
 }
 
+// Guard stops a command if its row may be void, or has had its effect. From feature level 10 on.
+type Guard struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fences        []uint32               `protobuf:"varint,1,rep,packed,name=fences,proto3" json:"fences,omitempty"`        // no Fence may have raised one of these since the row was read
+	ReadAt        uint64                 `protobuf:"varint,2,opt,name=read_at,json=readAt,proto3" json:"read_at,omitempty"` // the state's sequence before that
+	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`
+	Receipt       string                 `protobuf:"bytes,4,opt,name=receipt,proto3" json:"receipt,omitempty"` // if the job has a Receipt with this key, the command succeeds without a change
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Guard) Reset() {
+	*x = Guard{}
+	mi := &file_raftfsm_command_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Guard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Guard) ProtoMessage() {}
+
+func (x *Guard) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Guard.ProtoReflect.Descriptor instead.
+func (*Guard) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Guard) GetFences() []uint32 {
+	if x != nil {
+		return x.Fences
+	}
+	return nil
+}
+
+func (x *Guard) GetReadAt() uint64 {
+	if x != nil {
+		return x.ReadAt
+	}
+	return 0
+}
+
+func (x *Guard) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Guard) GetReceipt() string {
+	if x != nil {
+		return x.Receipt
+	}
+	return ""
+}
+
+// Fence refuses the commands for rows that relays have read before it. From feature level 10 on.
+type Fence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fence) Reset() {
+	*x = Fence{}
+	mi := &file_raftfsm_command_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fence) ProtoMessage() {}
+
+func (x *Fence) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fence.ProtoReflect.Descriptor instead.
+func (*Fence) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *Fence) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+// Receipt notes that a row has had its effect, until the job's age limit. From feature level 10 on.
+type Receipt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Receipt) Reset() {
+	*x = Receipt{}
+	mi := &file_raftfsm_command_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Receipt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Receipt) ProtoMessage() {}
+
+func (x *Receipt) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
+func (*Receipt) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *Receipt) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Receipt) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5531,7 +5747,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5543,7 +5759,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5556,7 +5772,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 // Result is the answer to one command.
@@ -5578,7 +5794,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5590,7 +5806,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5603,7 +5819,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Result) GetCode() Code {
@@ -5687,7 +5903,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5915,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5928,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5744,7 +5960,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5756,7 +5972,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5769,7 +5985,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -5828,7 +6044,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5840,7 +6056,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5853,7 +6069,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -5911,7 +6127,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5923,7 +6139,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5936,7 +6152,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -6033,7 +6249,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +6261,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +6274,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Heard) GetNode() string {
@@ -6123,14 +6339,15 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xe7\x19\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x87\x1b\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x123\n" +
 	"\apart_of\x18\xbe\x01 \x01(\v2\x19.chronos.store.v1.NotableR\x06partOf\x12\x17\n" +
-	"\x06sender\x18\xbf\x01 \x01(\tR\x06sender\x12+\n" +
+	"\x06sender\x18\xbf\x01 \x01(\tR\x06sender\x120\n" +
+	"\x05guard\x18\xc0\x01 \x01(\v2\x19.chronos.raftfsm.v1.GuardR\x05guard\x12+\n" +
 	"\x03put\x18\n" +
 	" \x01(\v2\x17.chronos.raftfsm.v1.PutH\x00R\x03put\x124\n" +
 	"\x06delete\x18\v \x01(\v2\x1a.chronos.raftfsm.v1.DeleteH\x00R\x06delete\x121\n" +
@@ -6187,7 +6404,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\amake_up\x18\xc9\x01 \x01(\v2\x1a.chronos.raftfsm.v1.MakeUpH\x00R\x06makeUp\x12E\n" +
 	"\fkeep_payload\x18\xca\x01 \x01(\v2\x1f.chronos.raftfsm.v1.KeepPayloadH\x00R\vkeepPayload\x12E\n" +
 	"\fdrop_results\x18\xd2\x01 \x01(\v2\x1f.chronos.raftfsm.v1.DropResultsH\x00R\vdropResults\x12K\n" +
-	"\x0enote_retention\x18\xd7\x01 \x01(\v2!.chronos.raftfsm.v1.NoteRetentionH\x00R\rnoteRetentionB\x06\n" +
+	"\x0enote_retention\x18\xd7\x01 \x01(\v2!.chronos.raftfsm.v1.NoteRetentionH\x00R\rnoteRetention\x122\n" +
+	"\x05fence\x18\xdc\x01 \x01(\v2\x19.chronos.raftfsm.v1.FenceH\x00R\x05fence\x128\n" +
+	"\areceipt\x18\xdd\x01 \x01(\v2\x1b.chronos.raftfsm.v1.ReceiptH\x00R\areceiptB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -6261,7 +6480,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0epaused_through\x18\f \x01(\x03R\rpausedThrough\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb5\x04\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xc7\x04\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -6282,7 +6501,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06unique\x18\x1c \x01(\bR\x06unique\x12!\n" +
 	"\fmax_attempts\x18\x1d \x01(\x05R\vmaxAttempts\x12\x18\n" +
 	"\atimeout\x18\x1e \x01(\x03R\atimeout\x12,\n" +
-	"\x12payload_is_implied\x18\x1f \x01(\bR\x10payloadIsImplied\"4\n" +
+	"\x12payload_is_implied\x18\x1f \x01(\bR\x10payloadIsImplied\x12\x10\n" +
+	"\x03due\x18  \x01(\x03R\x03due\"4\n" +
 	"\n" +
 	"PauseGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
@@ -6564,7 +6784,17 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06before\x18\x03 \x01(\x03R\x06before\"y\n" +
 	"\rNoteRetention\x12-\n" +
 	"\x03set\x18\x01 \x01(\v2\x1b.chronos.store.v1.RetentionR\x03set\x129\n" +
-	"\tinherited\x18\x02 \x01(\v2\x1b.chronos.store.v1.RetentionR\tinherited\"\t\n" +
+	"\tinherited\x18\x02 \x01(\v2\x1b.chronos.store.v1.RetentionR\tinherited\"d\n" +
+	"\x05Guard\x12\x16\n" +
+	"\x06fences\x18\x01 \x03(\rR\x06fences\x12\x17\n" +
+	"\aread_at\x18\x02 \x01(\x04R\x06readAt\x12\x10\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\x12\x18\n" +
+	"\areceipt\x18\x04 \x01(\tR\areceipt\"\x1f\n" +
+	"\x05Fence\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\"-\n" +
+	"\aReceipt\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +
@@ -6643,7 +6873,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -6704,122 +6934,128 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*KeepPayload)(nil),      // 56: chronos.raftfsm.v1.KeepPayload
 	(*DropResults)(nil),      // 57: chronos.raftfsm.v1.DropResults
 	(*NoteRetention)(nil),    // 58: chronos.raftfsm.v1.NoteRetention
-	(*Barrier)(nil),          // 59: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 60: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 61: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 62: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 63: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 64: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 65: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 66: chronos.store.v1.Notable
-	(store.Status)(0),        // 67: chronos.store.v1.Status
-	(store.Reason)(0),        // 68: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 69: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 70: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 71: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 72: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 73: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 74: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 75: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 76: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 77: chronos.store.v1.AttemptLog
-	(*store.Retention)(nil),  // 78: chronos.store.v1.Retention
+	(*Guard)(nil),            // 59: chronos.raftfsm.v1.Guard
+	(*Fence)(nil),            // 60: chronos.raftfsm.v1.Fence
+	(*Receipt)(nil),          // 61: chronos.raftfsm.v1.Receipt
+	(*Barrier)(nil),          // 62: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 63: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 64: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 65: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 66: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 67: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 68: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 69: chronos.store.v1.Notable
+	(store.Status)(0),        // 70: chronos.store.v1.Status
+	(store.Reason)(0),        // 71: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 72: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 73: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 74: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 75: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 76: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 77: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 78: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 79: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 80: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),  // 81: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	66, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
-	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
-	6,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
-	7,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
-	8,  // 5: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
-	9,  // 6: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
-	11, // 7: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	22, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	24, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	25, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	26, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	27, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	28, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	42, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	45, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	54, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	59, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	29, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	33, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	34, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	30, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	36, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	41, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	37, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	35, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	31, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	18, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	19, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	20, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	21, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	52, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	53, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	39, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	40, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	46, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	23, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	43, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	44, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	17, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
-	12, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
-	13, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	48, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	49, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	32, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
-	14, // 45: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
-	15, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
-	16, // 47: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
-	47, // 48: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	55, // 49: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
-	56, // 50: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	57, // 51: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	58, // 52: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
-	67, // 53: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	68, // 54: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	69, // 55: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 56: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	5,  // 57: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 58: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 59: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 60: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	10, // 61: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	70, // 62: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	71, // 63: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	72, // 64: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 65: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	5,  // 66: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 67: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	70, // 68: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	67, // 69: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	73, // 70: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	74, // 71: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	75, // 72: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	76, // 73: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	38, // 74: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	68, // 75: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	51, // 76: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	50, // 77: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	73, // 78: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	77, // 79: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	78, // 80: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
-	78, // 81: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
-	0,  // 82: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	67, // 83: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	61, // 84: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	63, // 85: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	65, // 86: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	61, // 87: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	63, // 88: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	69, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	59, // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
+	4,  // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
+	6,  // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
+	7,  // 5: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
+	8,  // 6: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
+	9,  // 7: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
+	11, // 8: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
+	22, // 9: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	24, // 10: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	25, // 11: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	26, // 12: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	27, // 13: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	28, // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	42, // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	45, // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	54, // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	62, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	29, // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	33, // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	34, // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	30, // 22: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	36, // 23: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	41, // 24: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	37, // 25: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	35, // 26: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	31, // 27: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	18, // 28: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	19, // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	20, // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	21, // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	52, // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	53, // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	39, // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	40, // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	46, // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	23, // 37: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	43, // 38: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	44, // 39: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	17, // 40: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	12, // 41: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	13, // 42: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	48, // 43: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	49, // 44: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	32, // 45: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	14, // 46: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
+	15, // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
+	16, // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
+	47, // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
+	55, // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	56, // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	57, // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	58, // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
+	60, // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
+	61, // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
+	70, // 56: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	71, // 57: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	72, // 58: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 59: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	5,  // 60: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 61: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 62: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 63: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10, // 64: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	73, // 65: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	74, // 66: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	75, // 67: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 68: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,  // 69: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 70: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	73, // 71: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	70, // 72: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	76, // 73: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	77, // 74: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	78, // 75: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	79, // 76: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	38, // 77: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	71, // 78: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	51, // 79: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	50, // 80: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	76, // 81: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	80, // 82: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	81, // 83: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	81, // 84: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,  // 85: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	70, // 86: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	64, // 87: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	66, // 88: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	68, // 89: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	64, // 90: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	66, // 91: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	92, // [92:92] is the sub-list for method output_type
+	92, // [92:92] is the sub-list for method input_type
+	92, // [92:92] is the sub-list for extension type_name
+	92, // [92:92] is the sub-list for extension extendee
+	0,  // [0:92] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -6879,6 +7115,8 @@ func file_raftfsm_command_proto_init() {
 		(*Command_KeepPayload)(nil),
 		(*Command_DropResults)(nil),
 		(*Command_NoteRetention)(nil),
+		(*Command_Fence)(nil),
+		(*Command_Receipt)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -6896,7 +7134,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   65,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -44,7 +44,7 @@ type encoder struct {
 
 func (e *encoder) command(c *Command) {
 	isFrequent := c.GetFire() != nil || c.GetTrigger() != nil || c.GetFinish() != nil
-	if e.declines(!isFrequent || c.PartOf != nil || len(c.unknownFields) > 0) {
+	if e.declines(!isFrequent || c.PartOf != nil || c.Guard != nil || len(c.unknownFields) > 0) {
 		return
 	}
 	start := e.begin(1)
@@ -117,6 +117,7 @@ func (e *encoder) trigger(c *Trigger) {
 	e.number(29, uint64(c.MaxAttempts))
 	e.number(30, uint64(c.Timeout))
 	e.flag(31, c.PayloadIsImplied)
+	e.number(32, uint64(c.Due))
 	e.end(start)
 }
 

@@ -20,6 +20,7 @@ func TestEncoderMatchesReflection(t *testing.T) {
 			}
 		}
 		c.PartOf = nil
+		c.Guard = nil
 		for _, rare := range []protoreflect.Name{"spans", "trace", "progress", "retry"} {
 			if f := body.Descriptor().Fields().ByName(rare); f != nil {
 				body.Clear(f)

@@ -35,15 +35,18 @@ func (e *entry) leaveBareKey(job *jobState, one ledgerRecord, key string) error 
 	if owner := ref.GetExecution(); err != nil || (owner != one.exec && owner != store.KeyOccurrence(one.exec)) {
 		return err
 	}
-	hash := store.BareHash(key)
-	if err := e.removeBareKeyWith(job, hash); err != nil { // a deleted job with this ID may have had the key
+	return e.putBareKey(job, &store.BareKey{
+		Hash: store.BareHash(key), EndedAt: one.x.EndedAt, Execution: one.exec, Generation: one.x.Generation,
+		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed,
+	})
+}
+
+func (e *entry) putBareKey(job *jobState, k *store.BareKey) error {
+	if err := e.removeBareKeyWith(job, k.Hash); err != nil { // a deleted job with this ID may have had the key
 		return err
 	}
 	job.state.BareKeys++
-	return e.tx.PutBareKey(job.id, &store.BareKey{
-		Hash: hash, EndedAt: one.x.EndedAt, Execution: one.exec, Generation: one.x.Generation,
-		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed,
-	})
+	return e.tx.PutBareKey(job.id, k)
 }
 
 // findByBareKey returns the answer to a trigger whose first call has succeeded and was shed, and nil for any other.

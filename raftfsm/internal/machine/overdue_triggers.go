@@ -87,9 +87,9 @@ func (e *entry) lastBehindOverdue(job *jobState) int64 {
 
 // placeBehindOverdue returns the time for which a new trigger waits behind overdue triggers. These times follow the
 // order of the log, even if the clocks of the callers differ. Triggers with equal times start in the order of their
-// keys, which is the order of the calls.
-func (e *entry) placeBehindOverdue(job *jobState) int64 {
-	if last := e.lastBehindOverdue(job); last > e.now {
+// keys, which is the order of the calls. The key of a relayed one is by another clock, so that needs a time of its own.
+func (e *entry) placeBehindOverdue(job *jobState, c *command.Trigger) int64 {
+	if last := e.lastBehindOverdue(job); last > e.now || (last == e.now && c.Due != 0) {
 		job.state.LastBehindOverdue = last + 1
 	} else {
 		job.state.LastBehindOverdue = e.now

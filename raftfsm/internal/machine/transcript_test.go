@@ -102,6 +102,9 @@ func (p *player) line(words []string) {
 	cmd.Now = seconds(p.now)
 	cmd.Sender = args["sender"]
 	cmd.Actor = args["actor"]
+	if args["read"] != "" {
+		cmd.Guard = &command.Guard{Fences: []uint32{uint32(p.int(args, "fence"))}, ReadAt: uint64(p.int(args, "read")), Job: args["job"], Receipt: args["receipt"]}
+	}
 	p.result(p.entry(cmd)[0])
 }
 
@@ -360,7 +363,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "trigger":
 		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{
 			Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at"), HasPayload: a["data"] != "", Payload: []byte(a["data"]),
-			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"), Unique: a["unique"] == "yes",
+			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"), Unique: a["unique"] == "yes", Due: p.at(a, "called"),
 		}}}
 	case "backfill":
 		return &command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{
@@ -383,6 +386,10 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_DropResults{DropResults: &command.DropResults{Job: job, Execution: exec, Before: p.at(a, "before")}}}
 	case "shed":
 		return &command.Command{Body: &command.Command_Shed{Shed: &command.Shed{Executions: strings.Split(a["ids"], ",")}}}
+	case "fence":
+		return &command.Command{Body: &command.Command_Fence{Fence: &command.Fence{Number: uint32(p.int(a, "number"))}}}
+	case "receipt":
+		return &command.Command{Body: &command.Command_Receipt{Receipt: &command.Receipt{Job: job, Key: a["receipt"]}}}
 	case "begin-erasure":
 		return &command.Command{Body: &command.Command_BeginErasure{BeginErasure: &command.BeginErasure{}}}
 	case "erase":

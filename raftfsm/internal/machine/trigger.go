@@ -45,7 +45,7 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 	if behind, err := e.isBehindOverdue(job, c); err != nil {
 		return nil, err
 	} else if behind {
-		return e.triggerLater(job, c, e.placeBehindOverdue(job))
+		return e.triggerLater(job, c, e.placeBehindOverdue(job, c))
 	}
 	if startsLater {
 		return e.triggerLater(job, c, c.At)
@@ -106,7 +106,7 @@ func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []strin
 // newTriggered returns the execution of a trigger.
 func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution {
 	x := &store.Execution{
-		Generation: job.generation(), Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
+		Generation: job.generation(), Due: cmp.Or(c.Due, e.cmd.Now), ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Group: c.Group, Actor: e.cmd.Actor, Note: e.cmd.Note, Trace: c.Trace, IsReplacement: c.Replace && e.follows(replaceReachesStarted),
 		KeysAreTemporary: c.TemporaryKey, MaxAttempts: c.MaxAttempts, Timeout: c.Timeout, PayloadIsImplied: c.PayloadIsImplied,
@@ -154,7 +154,7 @@ func (e *entry) noteTriggerKey(job *jobState, c *command.Trigger) error {
 		return nil
 	}
 	e.m.highestTriggerKey = c.Execution // an undo may leave it: it is only a bound
-	if !strings.HasPrefix(c.Execution, store.ExecutionKey(e.now, store.Origin_ORIGIN_TRIGGER, "")) {
+	if !strings.HasPrefix(c.Execution, store.ExecutionKey(cmp.Or(c.Due, e.now), store.Origin_ORIGIN_TRIGGER, "")) {
 		return nil
 	}
 	return e.tx.assumeNoExecution(job.id, c.Execution)

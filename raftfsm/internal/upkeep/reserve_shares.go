@@ -104,6 +104,10 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		job = b.Trigger.Job
 	case *command.Command_Cancel:
 		job = b.Cancel.Job
+	case *command.Command_Receipt:
+		job = b.Receipt.Job
+	case *command.Command_Fence: // a cancel sends it with its barrier
+		return halfReserve, nil
 	case *command.Command_Finish:
 		job = b.Finish.Job
 		forOrdinaryJob = halfReserve
