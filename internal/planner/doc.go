@@ -21,6 +21,10 @@
 // decides whether it runs late. One that only waited for its turn runs. However many due times an outage has
 // missed, they are recorded in steps of limited size. Between the steps, other jobs are planned.
 //
+// # Holds
+//
+// After an outage, timers may wait for the rows of an outbox, but never so long that work is lost; see hold.go.
+//
 // # Schedules of groups
 //
 // While a job has many unfinished runs of its groups, passes are short. Otherwise the planner would outrun the

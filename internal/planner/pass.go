@@ -68,6 +68,9 @@ func (p *Planner) collect() (work []item, err error) {
 		}
 	}
 	p.lineUpNew()
+	for _, t := range p.hold.release(now) {
+		p.agenda.planAgain(t, now)
+	}
 	now = p.now()
 	p.attendance.sign(now, pulse) // the machine may have slept meanwhile
 	t := p.attendance.at(now)
@@ -137,6 +140,9 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 	}
 	if earliest := earliestCommitTime(e.DueEntry); earliest > t.now {
 		p.agenda.revisitAt(e, earliest)
+		return nil
+	}
+	if p.holds(r, e, t.now) {
 		return nil
 	}
 	// A time beyond the look-ahead is from a wrong clock, and shortenWaits has asked for the command now.

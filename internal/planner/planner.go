@@ -65,6 +65,7 @@ type Planner struct {
 	agenda         agenda
 	attendance     attendance
 	crowd          crowd
+	hold           hold
 	density        density
 	payloads       payloadCount // of the current pass
 	series         SeriesReader // likewise
@@ -93,6 +94,7 @@ func New(cfg Config) *Planner {
 	p.sharesWakeUps = !fakeclock.InUse()
 	p.overload.Patience = overloadPatience
 	p.agenda.reset()
+	p.hold.reset(false)
 	p.firstDueFinder.reset()
 	return p
 }
@@ -110,6 +112,9 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 	}
 	p.firstDueFinder.observe(eff)
 	p.indexer.observe(eff)
+	if p.hold.observe(eff, p.now()) {
+		p.wakeUp()
+	}
 	if replacesState(eff) || eff.Returned {
 		p.agenda.reset()
 		p.wakeUp()
@@ -142,14 +147,26 @@ func (p *Planner) Trouble() map[string]string {
 
 // Run plans until ctx ends. It starts at the beginning of the due index. It returns when all
 // goroutines that it started have ended.
-func (p *Planner) Run(ctx context.Context) {
+func (p *Planner) Run(ctx context.Context) { p.RunAfter(ctx, nil) }
+
+// RunAfter is Run, but timers wait until hold has returned; see hold.go. hold may be nil.
+func (p *Planner) RunAfter(ctx context.Context, hold func(context.Context)) {
 	p.agenda.reset()
 	defer p.agenda.reset() // a node that does not plan lines nothing up
 	defer p.overload.Forget()
+	defer p.hold.reset(false)
 	defer func() { p.attendance.sign(p.now(), 0) }()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	last := p.noteRun()
+	if p.beginHold(hold != nil) {
+		tasks.Go(func() {
+			if hold(ctx); ctx.Err() == nil {
+				p.hold.end()
+				p.wakeUp()
+			}
+		})
+	}
 	tasks.Go(func() { p.janitor.run(ctx, last) })
 	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
@@ -175,6 +192,9 @@ func (p *Planner) Run(ctx context.Context) {
 			}
 		}
 		idle := p.idleTime()
+		if err == nil && idle > 0 {
+			p.noteTimersStarted()
+		}
 		p.attendance.sign(p.now(), idle)
 		p.logOverload()
 		timer.Reset(idle)
@@ -189,7 +209,7 @@ func (p *Planner) logRetry(err error) {
 // idleTime returns how long the planner can sleep until it has to act. The sleep is limited, so that
 // the planner notices when somebody sets the wall clock.
 func (p *Planner) idleTime() time.Duration {
-	wakeAt := p.agenda.wakeAt(int64(p.cfg.LookAhead))
+	wakeAt := min(p.agenda.wakeAt(int64(p.cfg.LookAhead)), p.hold.wakeAt())
 	now := p.now()
 	longest := sleepMax
 	if wakeAt > now+sleepMax && p.sharesWakeUps {

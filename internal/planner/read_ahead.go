@@ -60,6 +60,7 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 			job, _ = r.Job(e.Job) // planning the task reports the error
 		}
 		limit--
+		p.hold.noteEntry(e, now)
 		def := definitionFor(r, e, job)
 		if t := (task{e, ranks.of(e, def)}); !p.lineUpShared(t, def) {
 			tasks = append(tasks, t)

@@ -1,9 +1,9 @@
 // Package duties carries periodic duties from one process to the next, so that they get done even if no process lives
 // until a timer fires. A process may end at any moment, so it notes what it has begun, and never relies on Close.
-// It also notes which jobs it has had, when it has run, and how much history it wants.
+// It also notes which jobs it has had, when it has run, how much history it wants, and whether it has an outbox.
 //
-// The notes are hints of one node, and no part of the state. Losing them only delays a duty, or lets a job skip due times
-// with a warning. Below feature level 10, it also lets a program with default options apply the default retention.
+// The notes are hints of one node, and no part of the state. Losing them only delays a duty, lets a job skip due times
+// with a warning, or lets timers overtake a relay that comes late. Below feature level 10, it also lets a program with default options apply the default retention.
 package duties
 
 import (
@@ -32,6 +32,10 @@ type Notes struct {
 	Defined     Defined `json:",omitzero"`
 	Runs        Runs    `json:",omitzero"`
 	Retention   Limits  `json:",omitzero"`
+	// Outboxes is for how many tables the program runs relays.
+	Outboxes int `json:",omitzero"`
+	// HeldTimers says that timers have waited for rows of an outbox at the last start, and may not have started.
+	HeldTimers bool `json:",omitzero"`
 }
 
 // Limits has the limits of history that programs have last set in this directory. 0 means that none has.
