@@ -17,6 +17,7 @@ import (
 	"github.com/chronos-go/chronos/internal/backups/restore"
 	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -290,6 +291,7 @@ type Scheduler struct {
 	finder      *findings.Finder
 	findingsLog *findings.Watcher
 	backups     *autobackup.LifeCycle
+	relays      *relays.Set
 	hub         *hub
 	outcomes    outcomeCounts
 	schedules   schedule.Cache           // of stored jobs
@@ -490,15 +492,20 @@ func (s *Scheduler) begin(ctx context.Context) error { return s.commits.Begin(ct
 // for a replacement of that node if the job has state to lose, such as a pause, a count for MaxRuns, or schedules
 // of groups. [Define] says what happens to the due times until such a job returns.
 //
+// If the program has an [outbox], its waiting rows go first: due times, delayed items, retries and sleeps wait for up to 30 s.
+//
 // After ctx ends, Run returns nil, even if it had to interrupt handlers. It returns an error for handlers that did not
 // return, for mistakes in jobs, and if the scheduler has failed. It may be called again after it has returned, but not
 // twice at once.
+//
+// [outbox]: https://github.com/chronos-go/chronos/blob/main/docs/outbox.md#after-an-outage
 func (s *Scheduler) Run(ctx context.Context) error {
 	runCtx, err := s.beginRun(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.endRun()
+	defer s.relays.BeginRun()()
 	starts := &startRuns{s: s, done: map[string]bool{}}
 	defining := s.rollout.beginRun(runCtx, starts)
 	if err := defining.declareFirst(); err != nil {
@@ -535,7 +542,7 @@ func (s *Scheduler) runJobs(runCtx context.Context, starts *startRuns, defining 
 	working.Go(func() { defining.forgetUndefinedJobs(runCtx) })
 	shortRuns := s.shortRuns()
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
-		working.Go(func() { s.planner.Run(runCtx) })
+		working.Go(func() { s.plan(runCtx, true) })
 	}
 	s.accepting.Store(true)
 	defer s.accepting.Store(false)
@@ -581,6 +588,7 @@ func (s *Scheduler) endRun() {
 	defer s.mu.Unlock()
 	s.cancelRun()
 	s.stopTimer.EndRun()
+	s.planner.EndStart()
 	close(s.runDone)
 	s.cancelRun = nil
 	s.findingsLog.LookSoon()
@@ -643,18 +651,16 @@ func (s *Scheduler) Sync(ctx context.Context) error {
 	return s.commits.Sync(ctx)
 }
 
-type actorKey struct{}
-
 // WithActor returns a context that names the person or program on whose behalf calls are made.
 // Versions, pauses, items, backfills, cancels and redrives store the actor, and a handler sees it in
 // Execution.Actor. At most 256 bytes.
 func WithActor(ctx context.Context, actor string) context.Context {
-	return context.WithValue(ctx, actorKey{}, actor)
+	return bridge.WithActor(ctx, actor)
 }
 
 // actorOf returns the actor that WithActor has set, "" if there is none, and an error if it is not
 // valid.
 func actorOf(ctx context.Context) (string, error) {
-	actor, _ := ctx.Value(actorKey{}).(string)
+	actor := bridge.ActorOf(ctx)
 	return actor, checkText("actor", actor, maxActor)
 }

@@ -16,7 +16,7 @@ import (
 // EndGroup ends all that a job does for a group, such as a customer who leaves. It removes the group's schedule, cancels
 // its unfinished executions, dismisses its failures and left-out runs, and ends its pause. History and keys stay;
 // [Scheduler.Erase] removes those. The calls of [TypedJob.AfterFailure] for earlier failures go on. A later Schedule or
-// Trigger begins anew.
+// Trigger begins anew. The rows of an outbox become void, as by [Scheduler.CancelGroup].
 //
 // Nothing of the group starts meanwhile, because the call pauses it first. After an error or a crash, the group may
 // still be paused: call EndGroup again, which does the rest. The schedule goes last, so Schedules lists the group until
@@ -59,6 +59,9 @@ type groupEnding struct {
 }
 
 func (e groupEnding) run(ctx context.Context) error {
+	if err := e.voidRows(ctx); err != nil {
+		return err
+	}
 	if err := e.MakeCurrent(ctx); err != nil {
 		return err
 	}
@@ -85,6 +88,11 @@ func (e groupEnding) run(ctx context.Context) error {
 	}
 	e.q.NeverRan = true // the removal of a schedule records its overdue times
 	return e.dismiss(ctx)
+}
+
+func (e groupEnding) voidRows(ctx context.Context) error {
+	_, err := e.s.voidRows(ctx, e.Call, e.q.Job, e.q.Group)
+	return err
 }
 
 // endInRemovedJob dismisses the failures in a job that has removed itself, because their redrive would bring the job back.
@@ -155,6 +163,9 @@ func (e groupEnding) endWork(ctx context.Context) error {
 		return err
 	}
 	if err := e.s.awaitLastCalls(ctx, ranElsewhere); err != nil {
+		return err
+	}
+	if err := e.voidRows(ctx); err != nil {
 		return err
 	}
 	_, err = e.cancel(ctx, canceled)

@@ -25,6 +25,9 @@ import (
 // It returns how many executions it has removed, also with an error. After an error, repeat the call; until it
 // succeeds, the group may be paused. [Scheduler.Wait] returns [ErrNotFound] for an erased execution.
 //
+// On a scheduler with the relay of an outbox, it first deletes the group's committed rows, and fails if the database does
+// not answer within a second. So on SQLite, call it outside your transactions.
+//
 // The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. With that
 // context, it can add no items or jobs, even through context.WithoutCancel, unless it has called Erase itself. Erase
 // does not wait for it. Jobs that follow an erased execution lose their copy of its output and error. The calls of
@@ -50,6 +53,9 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if caller := s.callingHandler(ctx); caller != nil && caller.isReachedBy(q) {
 		e.caller = caller.attempt.ID
 		e.paused[caller.attempt.Job] = true // a real pause would hold its retry
+	}
+	if err := s.eraseRows(ctx, c, group); err != nil { // first, because without its key, a row that is an item would run again
+		return 0, err
 	}
 	if err = e.begin(ctx, &raftfsm.BeginErasure{}); err == nil {
 		err = e.removeExecutions(ctx, q)
@@ -205,6 +211,9 @@ func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 			return err
 		}
 		if err := e.s.awaitLastCalls(ctx, found.runsElsewhere); err != nil {
+			return err
+		}
+		if err := e.s.eraseRows(ctx, e.Call, q.Group); err != nil { // the handlers may have written some
 			return err
 		}
 	}

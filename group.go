@@ -75,6 +75,9 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 // returns how many it has canceled or asked to end, also with an error. It refuses an empty name. A paused group stays
 // paused, and its schedule goes on (see [Scheduler.EndGroup]).
 //
+// On a scheduler with the relay of an outbox, the group's committed rows become void, and count. If the database does not answer
+// within a second, the call leaves them, and so do later calls until it has answered.
+//
 // Because such calls are routine, [Scheduler.NotableChanges] lists them only if ctx comes from [WithActor] or
 // [WithNote].
 func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, error) {
@@ -84,7 +87,12 @@ func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, er
 	}
 	q := Query{Job: job, Group: group}
 	c.PartOf = q.notableUnlessRoutine(c, store.NotableKind_NOTABLE_CANCELED)
+	voided, err := s.voidRows(ctx, c, job, group)
+	if err != nil {
+		return voided, err
+	}
 	n, err := s.cancelSelected(ctx, c, q)
+	n += voided
 	if n == 0 && err == nil { // a mistyped job must not look like an empty group
 		_, err = s.Get(ctx, job)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/chronos-go/chronos/internal/backups/restore"
 	"github.com/chronos-go/chronos/internal/base/fakeclock"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/findings"
@@ -32,6 +33,7 @@ func (s *Scheduler) makeParts() {
 	if tell := s.options.hooks.WithNode; tell != nil {
 		tell(s.commits.Node)
 	}
+	s.relays = relays.NewSet(s.notes)
 	s.fillBridge()
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{
@@ -66,6 +68,7 @@ func (s *Scheduler) fillBridge() {
 	b := bridge.Of(s)
 	b.Source = s.source()
 	b.Requests = s.commits.Requests()
+	b.Relays = s.relays
 	b.JobQueues = func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) }
 	b.BackupListingTime = func() time.Duration { return s.backups.ListingTime() }
 	b.BackupOwnState = s.backupOwnState
@@ -156,7 +159,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Lease: c.Lease, FixedLease: s.leaseIsSet, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Trouble: s.planner.Trouble,
+			Plan: s.plan, Trouble: s.planner.Trouble,
 			Lapsed: s.loseLocks,
 		}
 	}

@@ -155,7 +155,10 @@ func isDuplicate(o commit.Outcome) bool {
 
 // traceOf returns the trace context that a trigger stores, nil if its call has none.
 func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
-	c := tracing.OfCall(ctx)
+	return storedTrace(tracing.OfCall(ctx))
+}
+
+func storedTrace(c tracing.Context) *store.Trace {
 	if c.Parent == "" {
 		return nil
 	}
@@ -337,6 +340,11 @@ const (
 // If the error matches ErrUncertain, up to 400 of those left may be stored, too: give each a Key, and
 // repeating them is safe.
 func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []TriggerRequest) ([]Execution, error) {
+	return s.triggerAll(ctx, job, requests, nil)
+}
+
+// triggerAll is TriggerAll. rows is nil unless a relay passes the requests.
+func (s *Scheduler) triggerAll(ctx context.Context, job string, requests []TriggerRequest, rows *relayedRows) ([]Execution, error) {
 	c, err := s.beginCall(ctx, checkID("job", job), checkTriggers(requests))
 	if err != nil {
 		return nil, err
@@ -356,6 +364,9 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 	if h := s.callingHandler(ctx); h != nil {
 		sharedBytes += proto.Size(&raftfsm.Command{Sender: h.attempt.ID})
 	}
+	if rows != nil {
+		sharedBytes += rows.mostBytes()
+	}
 	out := make([]Execution, 0, len(requests))
 	for len(out) < len(requests) {
 		rest := requests[len(out):]
@@ -371,6 +382,9 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		stored, err := triggerPart(patient, partCall, len(part), func(i int) *raftfsm.Command {
 			cmd := s.triggerCommand(partCall, job, part[i], now(), trace)
 			s.markImpliedPayload(cmd.GetTrigger(), rest[i].Payload)
+			if rows != nil {
+				rows.complete(cmd, len(out)+i)
+			}
 			return cmd
 		})
 		out = s.appendTriggered(out, job, stored, cmp.Or(c.Scope.Bounds, &bridge.Bounds{}))

@@ -37,6 +37,13 @@ func checkJob(id string) error {
 	return nil
 }
 
+func checkGroup(group string) error {
+	if group == "" {
+		return invalid("group", "is empty")
+	}
+	return checkText("group", group, maxName)
+}
+
 func checkRequest(req chronos.TriggerRequest) error {
 	const field = "TriggerRequest."
 	switch year := req.At.UTC().Year(); {

@@ -98,7 +98,7 @@ func wantSameRequest(t *testing.T, tx *recordingTx, want chronos.TriggerRequest)
 		written.payload = payload
 	}
 	r := row{token: tx.args[0].(string), group: tx.args[3].(string), body: &written}
-	got, err := r.request(&chronos.Job{}, time.Now().Add(time.Hour))
+	got, _, err := r.request(&chronos.Job{}, time.Now().Add(time.Hour))
 	if want.Key == "" {
 		want.Key = "outbox:" + r.token
 	}
@@ -158,7 +158,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add(`{"later":1}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		r := row{token: "t", body: &body{request: text}}
-		req, err := r.request(&chronos.Job{}, time.Unix(1, 0))
+		req, _, err := r.request(&chronos.Job{}, time.Unix(1, 0))
 		if err != nil && !errors.Is(err, chronos.ErrInvalid) {
 			t.Errorf("%v would hold up the other rows of its job", err)
 		}

@@ -18,6 +18,10 @@ type Options struct {
 	// Table is the name of the table, which may follow that of a schema and a dot. Each has at most 50 small letters,
 	// digits and underscores. Give each scheduler or cluster a table of its own. Default: "chronos_outbox".
 	Table string
+	// Poll is the time between two looks of Run for new rows. Run looks sooner after a write through the same Outbox, so a long
+	// time delays only the rows of other processes, and of transactions that last over a minute. It looks later if a look is
+	// costly. Default: 100 ms.
+	Poll time.Duration
 	// Logger hears when a problem of Run begins and ends. Default: slog.Default().
 	Logger *slog.Logger
 }
@@ -25,18 +29,24 @@ type Options struct {
 // An Outbox is a table of items that are committed, and that the scheduler does not have yet. Its methods are safe for
 // concurrent use. It needs no closing.
 type Outbox struct {
-	table *table
-	log   *slog.Logger
+	table  *table
+	poll   time.Duration
+	log    *slog.Logger
+	writes openWrites
 }
 
 // New returns the outbox in a database, and creates its table if that is missing. If your own migration has applied
-// [Options.Schema], New needs only the right to read the table.
+// [Options.Schema], New needs only the right to read the table. Without a schema in Options.Table, it takes the table that
+// db finds now, whatever search_path or database a transaction chooses later.
 //
 // On SQLite, the relay's writes must not make yours fail as busy. So New refuses a db unless its transactions lock the
 // file from their beginning and wait for each other, or it has only one connection. The error says what to set.
 func New(ctx context.Context, db *sql.DB, o Options) (*Outbox, error) {
 	if db == nil {
 		return nil, invalid("db", "is nil")
+	}
+	if err := checkDuration("Options.Poll", o.Poll); err != nil {
+		return nil, err
 	}
 	t, err := newTable(db, o)
 	if err != nil {
@@ -57,7 +67,10 @@ func New(ctx context.Context, db *sql.DB, o Options) (*Outbox, error) {
 	if err := t.createIfMissing(ctx); err != nil {
 		return nil, err
 	}
-	return &Outbox{table: t, log: cmp.Or(o.Logger, slog.Default()).With("table", t.name)}, nil
+	if err := t.resolve(ctx); err != nil {
+		return nil, fmt.Errorf("outbox: looking for the schema of %s: %w", t.name, err)
+	}
+	return &Outbox{table: t, poll: cmp.Or(o.Poll, defaultPoll), log: cmp.Or(o.Logger, slog.Default()).With("table", t.name)}, nil
 }
 
 // checkAutocommit refuses connections to MySQL that would read one snapshot forever, and commit no deletion.
@@ -86,8 +99,10 @@ type Backlog struct {
 func (b *Outbox) Backlog(ctx context.Context) (Backlog, error) {
 	var out Backlog
 	var oldest sql.NullInt64
-	query := "SELECT count(*), count(last_error), min(written_at) FROM " + b.table.quoted
-	if err := b.table.db.QueryRowContext(ctx, query).Scan(&out.Rows, &out.Held, &oldest); err != nil {
+	err := b.table.inSession(ctx, false, func(s session) error {
+		return s.QueryRowContext(ctx, b.table.bind("SELECT count(*), count(last_error), min(written_at) FROM {table}")).Scan(&out.Rows, &out.Held, &oldest)
+	})
+	if err != nil {
 		return Backlog{}, fmt.Errorf("outbox: counting the rows of %s: %w", b.table.name, err)
 	}
 	if oldest.Valid {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/internal/errs"
 )
 
@@ -23,18 +25,18 @@ var (
 // maxBlockers is how many lines a lane remembers to be blocked.
 const maxBlockers = 4096
 
-// A pass gives the rows of one page to the scheduler, and notes the outcome in each.
+// A pass gives the items or the cancels of one page to the scheduler, and notes the outcome in each. Its methods return only
+// errors of the database.
 type pass struct {
-	table    *table
-	s        *chronos.Scheduler
-	patience time.Duration  // with the scheduler
-	blockers map[line]int64 // the rows for which lines have waited in earlier passes
-	page     page
-	jobs     map[string]*chronos.Job
+	*lane
+	page    page
+	rows    []*row
+	reading *relays.Reading
+	jobs    map[string]*chronos.Job
+	done    *outcomes
 }
 
-// run returns only errors of the database.
-func (p *pass) run(ctx context.Context) error {
+func (p *pass) storeItems(ctx context.Context) error {
 	p.findJobs(ctx)
 	if err := p.findBlocked(ctx); err != nil {
 		return err
@@ -43,10 +45,8 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	byJob := map[string][]*row{}
-	for _, r := range p.candidates() {
-		if r.body != nil {
-			byJob[r.job] = append(byJob[r.job], r)
-		}
+	for _, r := range p.beginStoring() {
+		byJob[r.job] = append(byJob[r.job], r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.patience)
 	defer cancel()
@@ -58,9 +58,15 @@ func (p *pass) run(ctx context.Context) error {
 	return nil
 }
 
-// candidates returns the rows that may still become items.
+// candidates returns the rows that may still pass.
 func (p *pass) candidates() []*row {
-	return slices.DeleteFunc(slices.Clone(p.page.rows), func(r *row) bool { return r.err != nil })
+	return slices.DeleteFunc(slices.Clone(p.rows), func(r *row) bool { return r.err != nil })
+}
+
+// beginStoring returns the candidates that are neither gone nor void.
+func (p *pass) beginStoring() []*row {
+	mayBeVoid := p.reading.BeginStoring()
+	return slices.DeleteFunc(p.candidates(), func(r *row) bool { return r.body == nil || mayBeVoid(r.voidWith()) })
 }
 
 // findBlocked fails the rows that have to wait for a row outside the page. It first looks for the blockers that it knows,
@@ -69,7 +75,7 @@ func (p *pass) findBlocked(ctx context.Context) error {
 	rows := slices.DeleteFunc(p.candidates(), func(r *row) bool { return !r.isInLine })
 	var known []int64
 	for _, r := range rows {
-		if id, has := p.blockers[r.line()]; has && id < p.page.rows[0].id {
+		if id, has := p.blockers[r.line()]; has && id < p.rows[0].id {
 			known = append(known, id)
 		}
 		delete(p.blockers, r.line())
@@ -103,7 +109,7 @@ func (p *pass) failBehind(blockers map[line]int64, rows []*row) (others []*row) 
 func (p *pass) findJobs(ctx context.Context) {
 	p.jobs = map[string]*chronos.Job{}
 	failures := map[string]error{}
-	for _, r := range p.page.rows {
+	for _, r := range p.rows {
 		if p.jobs[r.job] == nil {
 			job, err := p.s.Get(ctx, r.job)
 			job.Payload = nil // it may be large
@@ -125,7 +131,7 @@ func (p *pass) findJobs(ctx context.Context) {
 func (p *pass) storeJob(ctx context.Context, rows []*row) {
 	if len(rows) > 1 && !p.jobs[rows[0].job].Placement.EveryNode {
 		err := p.store(ctx, rows)
-		rows = slices.DeleteFunc(rows, func(r *row) bool { return r.item != "" })
+		rows = slices.DeleteFunc(rows, func(r *row) bool { return r.isPassed })
 		if !errs.IsRefusal(err) && !errors.Is(err, chronos.ErrDiskFull) {
 			fail(rows, err)
 			return
@@ -149,9 +155,11 @@ func (p *pass) storeJob(ctx context.Context, rows []*row) {
 // storeEach stores rows one by one, up to the first that fails.
 func (p *pass) storeEach(ctx context.Context, line []*row) {
 	for i, r := range line {
-		if err := p.store(ctx, []*row{r}); r.item == "" {
+		if err := p.store(ctx, []*row{r}); !r.isPassed {
 			r.err = err
-			fail(line[i+1:], errBehind)
+			if !errors.Is(err, chronos.ErrFenced) {
+				fail(line[i+1:], errBehind)
+			}
 			return
 		}
 	}
@@ -167,14 +175,16 @@ func fail(rows []*row, err error) {
 func (p *pass) store(ctx context.Context, rows []*row) (err error) {
 	job := p.jobs[rows[0].job]
 	requests := make([]chronos.TriggerRequest, len(rows))
+	callers := make([]bridge.Caller, len(rows))
 	now := time.Now()
 	for i, r := range rows {
-		if requests[i], err = r.request(job, now); err != nil {
+		if requests[i], callers[i], err = r.request(job, now); err != nil {
 			return err
 		}
 	}
-	items, err := p.s.TriggerAll(ctx, job.ID, requests)
+	items, err := bridge.CallsOf(p.s).PassItems(ctx, p.reading, job.ID, requests, callers)
 	for i, x := range items {
+		rows[i].isPassed = x.Status != ""
 		rows[i].item = x.Status
 		rows[i].isNew = !x.Duplicate
 	}

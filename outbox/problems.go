@@ -24,6 +24,7 @@ type problems struct {
 
 	mu              sync.Mutex
 	database, newer logonce.Condition
+	silence         logonce.Condition
 	failing         map[*lane]bool // the database has failed in their last steps
 	strangerLogged  time.Time
 	heldJobs        map[string]*heldJob
@@ -65,6 +66,18 @@ func (p *problems) noteStep(l *lane, err error) {
 	if len(p.failing) == 0 {
 		p.database.End(p.log, "outbox: the database works again")
 	}
+}
+
+// noteSilence notes whether the scheduler's cancels leave the rows of their groups.
+func (p *problems) noteSilence(lasts bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !lasts {
+		p.silence.End(p.log, "outbox: Cancel, EndGroup and Erase reach the waiting rows again")
+		return
+	}
+	p.silence.Warn(p.log, "outbox: the database has not answered in time; until it does, Cancel and EndGroup leave the waiting rows, and Erase fails",
+		"advice", "check the database. Inside a transaction, use Cancel of the outbox's job, which takes the transaction")
 }
 
 // noteStranger notes that rows were gone which this scheduler's only relay has stored.

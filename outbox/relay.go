@@ -4,28 +4,32 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/base/sleep"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 )
 
 const (
-	pollEvery = 100 * time.Millisecond
+	defaultPoll = 100 * time.Millisecond
 	// restFor is the pause after an error, after another relay has been faster, and between two sweeps.
 	restFor = 500 * time.Millisecond
 	// futileRest is how many times as long as a page of held rows the pause after it is, if it has achieved nothing.
 	futileRest = 3
+	// readAgainAfter is the pause before rows are read again that may have become void.
+	readAgainAfter = 10 * time.Millisecond
 	// freshPatience is how long the scheduler may take for fresh rows. Then they are held, so that others can go on.
 	freshPatience = 3 * time.Second
-	// lastDeletion is how long a relay that is stopped still tries to delete the rows that have become items.
-	lastDeletion = 2 * time.Second
 )
 
 // Run is the relay: it turns each committed row into one item of s, and deletes the row. Call it in each process that
 // has a scheduler of the cluster; relays need no coordination. But schedulers that are no cluster must not share a table,
-// or both may get a row. Run looks for rows ten times a second, and writes nothing while there are none.
+// or both may get a row. Run looks for rows as Options.Poll says, and writes nothing while there are none.
+//
+// When s begins to run, its timers wait for the rows that were waiting. Its calls CancelGroup, EndGroup and Erase make the
+// committed rows of their group void.
 //
 // Run outlasts every failure of the database and the scheduler, and logs when one begins and ends. A row that s does
 // not store, for example because its job is not defined yet, is held: it stays with its error, and Run keeps trying.
@@ -35,171 +39,147 @@ const (
 // Run returns nil when ctx ends, and chronos.ErrClosed when s is closed. A scheduler with InMemory forgets its items
 // when it ends, so use one only in tests.
 func (b *Outbox) Run(ctx context.Context, s *chronos.Scheduler) error {
-	relays.add(route{b.table.name, s}, 1)
-	defer relays.add(route{b.table.name, s}, -1)
-	problems := newProblems(b.log)
-	defer problems.flush()
-	fresh := &lane{table: b.table, s: s, problems: problems, patience: freshPatience, blockers: map[line]int64{}}
-	held := &lane{table: b.table, s: s, problems: problems, patience: patience, blockers: map[line]int64{}}
-	var sweeps sync.WaitGroup
-	sweeps.Go(func() { held.repeat(ctx, held.passHeld) })
-	fresh.repeat(ctx, fresh.passFresh)
-	sweeps.Wait()
+	r := &relay{Outbox: b, s: s, problems: newProblems(b.log)}
+	if !r.hasEnded(ctx) {
+		r.run(ctx)
+	}
 	if ctx.Err() != nil {
 		return nil
 	}
 	return chronos.ErrClosed
 }
 
-// A relay has two lanes, for the fresh rows and for the held ones, so that the fresh ones never wait for a sweep.
-type lane struct {
-	table    *table
-	s        *chronos.Scheduler
-	problems *problems
-	patience time.Duration // with the scheduler
-
-	// undeleted are items already. The lane waits until they are gone, because a repeat is safe only while their keys last.
-	undeleted []*row
-	blockers  map[line]int64
-	sweep     sweep
+// A relay is one call of Run. It has two lanes, for the fresh rows and for the held ones, so that the fresh ones never
+// wait for a sweep.
+type relay struct {
+	*Outbox
+	s           *chronos.Scheduler
+	problems    *problems
+	fresh, held *lane
+	sweep       sweep
+	holdsRows   atomic.Bool // the fresh lane has held rows since the last sweep began
 }
 
 // A sweep is one walk through the held rows.
 type sweep struct {
 	after     int64 // the ID of the last row that it has tried
-	hasStored bool
+	stuck     stuck // it leaves these out, so that its time does not depend on how many of them wait
+	hasRows   bool
+	hasPassed bool
+	reading   time.Duration // how long its pages have taken the database
 }
 
-// repeat calls step, which returns the pause before its next call, until the relay ends.
-func (l *lane) repeat(ctx context.Context, step func(context.Context) (time.Duration, error)) {
-	for !l.hasEnded(ctx) {
-		var pause time.Duration
-		_, err := l.deleteItems(ctx)
-		if err == nil {
-			pause, err = step(ctx)
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		if err != nil {
-			pause = restFor
-		}
-		l.problems.noteStep(l, err)
-		_ = sleep.For(ctx, pause)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastDeletion)
+func (r *relay) run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, _ = l.deleteItems(ctx) // otherwise the next relay passes them again, and the scheduler knows their keys
+	r.fresh = r.newLane(freshPatience, r.passFresh, r.writes.nextLook)
+	r.held = r.newLane(patience, r.passHeld, func(looked, latest time.Time) time.Time {
+		if r.holdsRows.Load() {
+			return looked
+		}
+		return latest
+	})
+	defer bridge.Of(r.s).Relays.Add(&relays.Relay{Table: r.table, PassWaiting: r.passWaiting})()
+	defer r.writes.watch(r.fresh.wake)()
+	routes.add(r.route(), 1)
+	defer routes.add(r.route(), -1)
+	defer r.problems.flush()
+	var others sync.WaitGroup
+	others.Go(func() { r.held.repeat(ctx) })
+	others.Go(func() { r.endSilences(ctx) })
+	r.fresh.repeat(ctx)
+	cancel()
+	others.Wait()
 }
 
-func (l *lane) hasEnded(ctx context.Context) bool {
-	return ctx.Err() != nil || errors.Is(bridge.Of(l.s).Source.CheckOpen(ctx), chronos.ErrClosed)
+func (r *relay) hasEnded(ctx context.Context) bool {
+	return ctx.Err() != nil || errors.Is(bridge.Of(r.s).Source.CheckOpen(ctx), chronos.ErrClosed)
 }
 
 // passFresh always reads from the beginning, because a slow transaction commits a lower ID after higher ones.
-func (l *lane) passFresh(ctx context.Context) (pause time.Duration, err error) {
-	p, err := l.table.readPage(ctx, false, 0)
+func (r *relay) passFresh(ctx context.Context, waiting *backlog) (pause, error) {
+	began := time.Now()
+	p, err := r.fresh.read(func() (page, error) { return r.table.readFresh(ctx) })
 	if err != nil {
-		return 0, err
+		return pause{}, err
 	}
-	done, err := l.pass(ctx, p)
+	r.writes.noteSeen(p.rows())
+	done, err := r.fresh.pass(ctx, p)
+	if done.held > 0 {
+		r.holdsRows.Store(true)
+		signal(r.held.wake)
+	}
+	waiting.endIf(!done.mustReadAgain && (!p.isFull || p.last >= waiting.lastID()))
+	least := max(min(time.Since(began), r.poll, defaultPoll), r.fresh.restForCost()) // so that wakings cannot keep it busy
 	switch {
+	case done.wasOvertaken() && p.isFull:
+		return pause{restFor, restFor}, err
 	case done.wasOvertaken():
-		return restFor, err
-	case p.isFull && done.stored+done.held > 0:
-		return 0, err
+		return pause{least, max(restFor, r.poll)}, err
+	case p.isFull && done.passed+done.held+done.gone > 0:
+		return pause{}, err
+	case done.mustReadAgain:
+		return pause{least, readAgainAfter}, err
 	}
-	return pollEvery, err
+	return pause{least, r.poll}, err
 }
 
 // passHeld tries the next page of the sweep.
-func (l *lane) passHeld(ctx context.Context) (pause time.Duration, err error) {
+func (r *relay) passHeld(ctx context.Context, waiting *backlog) (pause, error) {
+	if waiting.isNew() {
+		r.sweep = sweep{}
+	}
+	if r.sweep.after == 0 {
+		r.holdsRows.Store(false)
+	}
 	began := time.Now()
-	p, err := l.table.readPage(ctx, true, l.sweep.after)
+	p, err := r.held.read(func() (page, error) { return r.table.readHeld(ctx, r.sweep.after, r.sweep.stuck) })
 	if err != nil {
-		return 0, err
+		return pause{}, err
 	}
-	done, err := l.pass(ctx, p)
+	r.sweep.reading += r.held.costs[0]
+	done, err := r.held.pass(ctx, p)
 	if err != nil {
-		return 0, err
+		return pause{}, err
 	}
-	l.sweep.hasStored = l.sweep.hasStored || done.stored > 0
+	r.sweep.hasRows = r.sweep.hasRows || p.last > 0
+	r.sweep.hasPassed = r.sweep.hasPassed || done.passed > 0
 	if !p.isFull {
-		return l.endSweep(ctx)
+		waiting.endIf(true)
+		return r.endSweep(ctx)
 	}
-	l.sweep.after = p.rows[len(p.rows)-1].id
-	if done.stored == 0 || done.wasOvertaken() {
-		return min(futileRest*time.Since(began), restFor), nil
+	r.sweep.after = p.last
+	leavesOutMore := r.sweep.stuck.add(done.stuck)
+	isFutile := done.passed+done.gone == 0 && !leavesOutMore
+	waiting.endIf(isFutile || p.last >= waiting.lastID())
+	if isFutile || done.wasOvertaken() {
+		rest := min(futileRest*time.Since(began), restFor)
+		return pause{rest, rest}, nil
 	}
-	return 0, nil
+	return pause{}, nil
 }
 
-// endSweep begins the next sweep at once if this one has stored rows. Otherwise a busy group, whose new rows are held
+// add adds as many jobs and lines as a statement can name, and reports whether there were any.
+func (s *stuck) add(more stuck) bool {
+	before := len(s.jobs) + len(s.lines)
+	s.jobs = append(s.jobs, more.jobs[:min(len(more.jobs), pageRows-len(s.jobs))]...)
+	s.lines = append(s.lines, more.lines[:min(len(more.lines), pageRows-len(s.lines))]...)
+	return len(s.jobs)+len(s.lines) > before
+}
+
+// endSweep begins the next sweep at once if this one has passed rows. Otherwise a busy group, whose new rows are held
 // behind the last ones, would never catch up.
-func (l *lane) endSweep(ctx context.Context) (pause time.Duration, _ error) {
-	if !l.sweep.hasStored {
-		pause = restFor
+func (r *relay) endSweep(ctx context.Context) (next pause, _ error) {
+	if !r.sweep.hasPassed {
+		next.least = max(restFor, min(futileRest*r.sweep.reading, longestRest))
 	}
-	l.sweep = sweep{}
-	hasNewer, err := l.table.hasNewer(ctx)
+	if !r.sweep.hasRows {
+		next = pause{max(restFor, r.held.restForCost()), r.poll}
+	}
+	r.sweep = sweep{}
+	hasNewer, err := r.table.hasNewer(ctx)
 	if err == nil {
-		l.problems.endSweep(hasNewer)
+		r.problems.endSweep(hasNewer)
 	}
-	return pause, err
-}
-
-// passed counts what has become of the rows of a page.
-type passed struct {
-	stored, held int
-	deleted      int64
-}
-
-// wasOvertaken reports whether another relay has passed the same rows sooner.
-func (p passed) wasOvertaken() bool { return p.stored > 0 && p.deleted == 0 }
-
-// pass gives a page to the scheduler, and writes the outcomes into the table.
-func (l *lane) pass(ctx context.Context, p page) (done passed, err error) {
-	if err := (&pass{table: l.table, s: l.s, patience: l.patience, blockers: l.blockers, page: p}).run(ctx); err != nil {
-		return done, err
-	}
-	failed := map[string][]*row{} // by their new errors
-	for _, r := range p.rows {
-		r.body = nil
-		if r.item != "" {
-			l.undeleted = append(l.undeleted, r)
-			done.stored++
-		} else if why := storedError(r.err); why != "" && why != r.lastError {
-			failed[why] = append(failed[why], r)
-			done.held++
-		}
-	}
-	l.problems.noteItems(p.rows)
-	if l.hasEnded(ctx) { // that is no fault of the rows
-		return done, nil
-	}
-	l.problems.noteErrors(p.rows)
-	if done.deleted, err = l.deleteItems(ctx); err != nil {
-		return done, err
-	}
-	if done.deleted < int64(done.stored) && isOnlyRelay(route{l.table.name, l.s}) {
-		l.problems.noteStranger()
-	}
-	for why, rows := range failed {
-		if err := l.table.hold(ctx, rows, why); err != nil {
-			return done, err
-		}
-	}
-	return done, nil
-}
-
-// deleteItems deletes the rows that have become items, and returns how many were still there.
-func (l *lane) deleteItems(ctx context.Context) (int64, error) {
-	if len(l.undeleted) == 0 {
-		return 0, nil
-	}
-	n, err := l.table.remove(ctx, l.undeleted)
-	if err == nil {
-		l.undeleted = nil
-	}
-	return n, err
+	return next, err
 }

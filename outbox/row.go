@@ -8,10 +8,17 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
+	"github.com/chronos-go/chronos/internal/tracing"
 )
 
-// version is that of the rows which this release writes and reads.
-const version = 1
+// The versions of rows. A relay leaves a row with a higher version than it knows, and the later rows of its line.
+const (
+	itemVersion   = 1
+	cancelVersion = 2
+	newestVersion = cancelVersion
+)
 
 // keyPrefix and a row's token are the key of an item that has none of its own. By its key, the scheduler knows a row
 // that it gets again, from another relay or after a crash.
@@ -21,18 +28,26 @@ const keyPrefix = "outbox:"
 type row struct {
 	id         int64
 	token      string
+	version    int
 	job, group string
 	size       int
+	isHeld     bool
 	lastError  string
 
 	// isInLine says that the row keeps its order. Without a group, it does so if its item ends the earlier ones.
 	isInLine bool
 	body     *body
-	// The outcome of a pass. A row has none if it is gone from the table.
-	item  chronos.Status // of the item that the scheduler has for it
-	isNew bool           // that item did not exist before
-	err   error          // why it has none
+	// The outcome of a pass. A row has none if it is gone from the table, or may be void.
+	isPassed bool
+	item     chronos.Status // of the item that the scheduler has for it
+	isNew    bool           // that item did not exist before
+	err      error          // why it is not passed
 }
+
+// A line is the rows of one group of one job, which keep their order.
+type line = relays.Line
+
+func (r *row) line() line { return line{Job: r.job, Group: r.group} }
 
 type body struct {
 	request   string
@@ -40,7 +55,15 @@ type body struct {
 	writtenAt int64
 }
 
-// storedRequest is the column request of version 1.
+// voidWith returns the line with which a row becomes void. A cancel does so only in an erasure.
+func (r *row) voidWith() line {
+	if r.version == cancelVersion {
+		return line{Group: r.group}
+	}
+	return r.line()
+}
+
+// storedRequest is the column request. A cancel has only Actor.
 type storedRequest struct {
 	At          time.Time       `json:"at,omitzero"`
 	Key         string          `json:"key,omitempty"`
@@ -52,24 +75,38 @@ type storedRequest struct {
 	MaxAttempts int             `json:"max_attempts,omitempty"`
 	Timeout     time.Duration   `json:"timeout,omitempty"`
 	Note        string          `json:"note,omitempty"`
+	Actor       string          `json:"actor,omitempty"`
+	TraceParent string          `json:"trace_parent,omitempty"`
+	TraceState  string          `json:"trace_state,omitempty"`
 }
 
-func encodeRequest(req chronos.TriggerRequest) (string, error) {
-	text, err := json.Marshal(storedRequest{
+func storedRequestOf(req chronos.TriggerRequest, trace tracing.Context) storedRequest {
+	return storedRequest{
 		At: req.At.UTC(), Key: req.Key, Replace: req.Replace, MaxDelay: req.MaxDelay, Unique: req.Unique, NoPayload: req.Payload == nil,
-		Overlap: req.Overlap, MaxAttempts: req.MaxAttempts, Timeout: req.Timeout, Note: req.Note,
-	})
-	return string(text), err
+		Overlap: req.Overlap, MaxAttempts: req.MaxAttempts, Timeout: req.Timeout, Note: req.Note, TraceParent: trace.Parent, TraceState: trace.State,
+	}
 }
+
+func (r *row) storedRequest() (s storedRequest, _ error) {
+	if err := json.Unmarshal([]byte(r.body.request), &s); err != nil {
+		return s, invalid("row", "its column request is damaged: %v", err)
+	}
+	return s, nil
+}
+
+// key returns the key by which the scheduler knows a row.
+func (r *row) key(s storedRequest) string { return cmp.Or(s.Key, keyPrefix+r.token) }
 
 // request returns the request that makes a row an item of its job.
-func (r *row) request(job *chronos.Job, now time.Time) (chronos.TriggerRequest, error) {
-	var s storedRequest
-	if err := json.Unmarshal([]byte(r.body.request), &s); err != nil {
-		return chronos.TriggerRequest{}, invalid("row", "its column request is damaged: %v", err)
+func (r *row) request(job *chronos.Job, now time.Time) (chronos.TriggerRequest, bridge.Caller, error) {
+	s, err := r.storedRequest()
+	if err != nil {
+		return chronos.TriggerRequest{}, bridge.Caller{}, err
 	}
+	// If the writer's clock is ahead, the item would wait for that time, and later ones could overtake it.
+	calledAt := time.Unix(0, min(r.body.writtenAt, now.UnixNano()))
 	req := chronos.TriggerRequest{
-		At: s.At, Key: cmp.Or(s.Key, keyPrefix+r.token), Group: r.group, Replace: s.Replace, MaxDelay: s.MaxDelay, Unique: s.Unique,
+		At: s.At, Key: r.key(s), Group: r.group, Replace: s.Replace, MaxDelay: s.MaxDelay, Unique: s.Unique,
 		Overlap: s.Overlap, MaxAttempts: s.MaxAttempts, Timeout: s.Timeout, Note: s.Note,
 	}
 	if !s.NoPayload {
@@ -79,11 +116,10 @@ func (r *row) request(job *chronos.Job, now time.Time) (chronos.TriggerRequest, 
 		}
 	}
 	if req.At.IsZero() {
-		// If the writer's clock is ahead, the item would wait for that time, and later ones could overtake it.
-		req.At = time.Unix(0, min(r.body.writtenAt, now.UnixNano()))
+		req.At = calledAt
 		req.Overlap = cmp.Or(req.Overlap, preemptionOf(job, r.group))
 	}
-	return req, nil
+	return req, bridge.Caller{At: calledAt, Actor: s.Actor, Trace: tracing.Context{Parent: s.TraceParent, State: s.TraceState}}, nil
 }
 
 // preemptionOf returns the job's policy if that lets a new item end the earlier ones, and otherwise "". With At and

@@ -26,10 +26,10 @@ const (
 //
 //	id            the order of the rows
 //	token         is random, and never returns, as an id may after a restore
-//	version       of the row
+//	version       of the row: itemVersion or cancelVersion
 //	job           its ID
 //	item_group    TriggerRequest.Group
-//	request       its other fields, as storedRequest
+//	request       its other fields, and the caller, as storedRequest
 //	payload       its bytes
 //	payload_size  their number, by which a relay limits its memory
 //	written_at    by the writer's clock, in Unix nanoseconds
@@ -109,26 +109,55 @@ func newTable(db *sql.DB, o Options) (*table, error) {
 	if schemas[o.Dialect] == nil {
 		return nil, invalid("Options.Dialect", "is %q; use outbox.PostgreSQL, outbox.MySQL or outbox.SQLite", o.Dialect)
 	}
-	t := &table{db: db, dialect: o.Dialect, name: cmp.Or(o.Table, "chronos_outbox")}
+	t := &table{db: db, dialect: o.Dialect, name: cmp.Or(o.Table, "chronos_outbox"), writing: make(chan struct{}, 1), silence: newSilence()}
 	parts := tableName.FindStringSubmatch(t.name)
 	if parts == nil {
 		return nil, invalid("Options.Table", "%.128q is not like outbox or shop.outbox; use at most 50 small letters, digits and underscores", t.name)
 	}
-	quote := `"`
-	if o.Dialect == MySQL {
-		quote = "`"
-	}
 	schema := ""
 	if parts[1] != "" {
-		schema = quote + parts[1] + quote + "."
+		schema = t.quote(parts[1]) + "."
 	}
-	t.quoted = schema + quote + parts[2] + quote
+	t.setName(schema + t.quote(parts[2]))
 	names := strings.NewReplacer("{table}", t.quoted, "{schema}", schema, "{name}", parts[2])
 	for _, statement := range schemas[o.Dialect] {
 		t.schema = append(t.schema, names.Replace(statement))
 	}
-	t.insertion = t.bind("INSERT INTO " + t.quoted + " (token, version, job, item_group, request, payload, payload_size, written_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
 	return t, nil
+}
+
+func (t *table) quote(name string) string {
+	mark := `"`
+	if t.dialect == MySQL {
+		mark = "`"
+	}
+	return mark + strings.ReplaceAll(name, mark, mark+mark) + mark
+}
+
+func (t *table) setName(quoted string) {
+	t.quoted = quoted
+	t.insertion = t.bind("INSERT INTO {table} (token, version, job, item_group, request, payload, payload_size, written_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
+}
+
+// resolve puts the schema into the name of the table, so that a transaction for a tenant writes where the relay reads.
+// It also learns the default isolation.
+func (t *table) resolve(ctx context.Context) error {
+	var schema, isolation string
+	var err error
+	switch t.dialect {
+	case SQLite:
+		return nil
+	case MySQL:
+		err = t.db.QueryRowContext(ctx, "SELECT coalesce(database(), '')").Scan(&schema)
+	case PostgreSQL:
+		query := "SELECT nspname, " + defaultIsolation + " FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)"
+		err = t.db.QueryRowContext(ctx, query, t.quoted).Scan(&schema, &isolation)
+		t.noteIsolation(isolation)
+	}
+	if err == nil && !strings.Contains(t.name, ".") {
+		t.setName(t.quote(schema) + "." + t.quoted)
+	}
+	return err
 }
 
 // createIfMissing looks first, because even CREATE TABLE IF NOT EXISTS needs the right to create tables.
@@ -145,7 +174,7 @@ func (t *table) createIfMissing(ctx context.Context) error {
 }
 
 func (t *table) checkColumns(ctx context.Context) error {
-	return t.query(ctx, t.db, "SELECT "+columns+" FROM "+t.quoted+" WHERE id = ?", []any{-1}, func(*sql.Rows) error { return nil })
+	return t.query(ctx, "SELECT "+columns+" FROM {table} WHERE id = ?", []any{-1}, func(*sql.Rows) error { return nil })
 }
 
 // create uses one transaction, so that a crash leaves no table without its indexes.

@@ -9,14 +9,16 @@ import (
 // Two schedulers that are no cluster do not share their keys, so both may store a row. A relay cannot prevent that
 // without writing a claim for each row. But if it is its scheduler's only relay, it sees that another has deleted its rows.
 
-// relays counts the calls of Run in this process.
-var relays = relayCounts{of: map[route]int{}}
+// routes counts the calls of Run in this process.
+var routes = relayCounts{of: map[route]int{}}
 
 // A route leads from a table to a scheduler.
 type route struct {
 	table string
 	s     *chronos.Scheduler
 }
+
+func (r *relay) route() route { return route{r.table.quoted, r.s} }
 
 type relayCounts struct {
 	mu sync.Mutex
@@ -37,5 +39,5 @@ func (c *relayCounts) add(r route, n int) int {
 
 // isOnlyRelay reports whether no other relay can serve a route.
 func isOnlyRelay(r route) bool {
-	return relays.add(r, 0) == 1 && len(r.s.Status().Members) <= 1
+	return routes.add(r, 0) == 1 && len(r.s.Status().Members) <= 1
 }

@@ -1,16 +1,14 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/chronos-go/chronos/internal/base/sleep"
 )
 
 // A relay holds one page of rows at a time.
@@ -18,9 +16,6 @@ const (
 	pageRows  = 512
 	pageBytes = 4 << 20 // of payloads
 )
-
-// patience is how long a relay waits for one answer of the database or the scheduler.
-const patience = 30 * time.Second
 
 // A table makes the statements of an outbox. None of them locks a row that it does not change, so a relay and a
 // transaction that only inserts never wait for each other, except on SQLite.
@@ -30,63 +25,145 @@ type table struct {
 	name, quoted string
 	schema       []string
 	insertion    string
-	writing      sync.Mutex // SQLite's lock, and the pause after it
+	isStrict     atomic.Bool // the default isolation is above READ COMMITTED
+	silence      *silence
+
+	writing   chan struct{} // SQLite's lock, which guards nextWrite
+	nextWrite time.Time
 }
 
-// A page is some rows in the order of their IDs: fresh ones, which no relay has failed to store, or held ones.
+// A page is some rows in the order of their IDs: fresh ones, which no relay has failed to pass, or held ones.
+// Each page also has the first fresh cancels, wherever they are, because those make earlier rows void.
 type page struct {
-	rows   []*row
-	isHeld bool
-	isFull bool // further rows may follow
+	items, cancels []*row
+	isHeld         bool
+	isFull         bool  // further rows may follow
+	last           int64 // the ID after which the next page begins
 }
 
-// readPage reads the first fresh or held rows after an ID, without their bodies.
-func (t *table) readPage(ctx context.Context, isHeld bool, after int64) (page, error) {
-	p := page{isHeld: isHeld}
-	held := 0
-	if isHeld {
-		held = 1
+func (p page) rows() []*row { return slices.Concat(p.cancels, p.items) }
+
+// stuck has the jobs and lines whose further rows cannot pass.
+type stuck struct {
+	jobs  []string
+	lines []line
+}
+
+// readFresh reads the first fresh rows, without their bodies.
+func (t *table) readFresh(ctx context.Context) (page, error) {
+	return t.readPage(ctx, page{}, nil, firstRows(itemVersion, "held = 0"))
+}
+
+// readHeld reads the first held rows after an ID, without their bodies. The database passes those that are stuck.
+func (t *table) readHeld(ctx context.Context, after int64, s stuck) (page, error) {
+	condition, args := "held = 1 AND id > ?", []any{after}
+	leaveOut := func(expression, marks string, values []any) { // a plain NOT IN would tempt the planner to use another index
+		condition += " AND CASE WHEN " + expression + " IN " + marks + " THEN 1 ELSE 0 END <> 1"
+		args = append(args, values...)
 	}
-	query := fmt.Sprintf("SELECT id, token, job, item_group, payload_size, coalesce(last_error, '') FROM %s WHERE version = %d AND held = %d AND id > ? ORDER BY id LIMIT %d",
-		t.quoted, version, held, pageRows)
-	size := 0
-	err := t.query(ctx, t.db, query, []any{after}, func(found *sql.Rows) error {
-		if p.isFull {
-			return nil
+	if len(s.jobs) > 0 {
+		marks, jobs := listOf(s.jobs, func(job string) string { return job })
+		leaveOut("job", marks, jobs)
+	}
+	cancels, cancelArgs := firstRows(cancelVersion, condition), slices.Clone(args)
+	if len(s.lines) > 0 {
+		marks, lines := listOf(s.lines, func(l line) string { return l.Job + " " + l.Group })
+		if t.dialect == MySQL {
+			leaveOut("concat(job, ' ', item_group)", marks, lines)
+		} else {
+			leaveOut("job || ' ' || item_group", marks, lines)
 		}
+	}
+	return t.readPage(ctx, page{isHeld: true, last: after}, append(cancelArgs, args...), cancels, firstRows(itemVersion, condition))
+}
+
+// firstRows returns the query for a page of one version, which the index of states has in order.
+func firstRows(version int, condition string) string {
+	return fmt.Sprintf("SELECT id, token, version, job, item_group, payload_size, held, coalesce(last_error, '') AS why FROM {table} WHERE version = %d AND %s ORDER BY id LIMIT %d",
+		version, condition, pageRows)
+}
+
+// readPage fills a page with the first rows of some queries, and the fresh cancels. It uses one statement, so that it
+// sees a transaction's cancels if it sees its items.
+func (t *table) readPage(ctx context.Context, p page, args []any, queries ...string) (page, error) {
+	queries = append(queries, firstRows(cancelVersion, "held = 0"))
+	for i, query := range queries {
+		queries[i] = fmt.Sprintf("SELECT * FROM (%s) AS part%d", query, i)
+	}
+	var inOrder []*row
+	err := t.query(ctx, strings.Join(queries, " UNION ALL "), args, func(found *sql.Rows) error {
 		r := &row{}
-		err := found.Scan(&r.id, &r.token, &r.job, &r.group, &r.size, &r.lastError)
-		p.rows = append(p.rows, r)
-		size += r.size
-		p.isFull = len(p.rows) == pageRows || size >= pageBytes
+		err := found.Scan(&r.id, &r.token, &r.version, &r.job, &r.group, &r.size, &r.isHeld, &r.lastError)
+		if r.version == cancelVersion && !r.isHeld {
+			p.cancels = append(p.cancels, r)
+		} else {
+			inOrder = append(inOrder, r)
+		}
 		return err
 	})
+	if p.isHeld && len(inOrder) == 0 { // the cancels are left to the fresh lane
+		return page{isHeld: true, last: p.last}, err
+	}
+	if p.isFull = len(p.cancels) == pageRows; p.isFull { // a further cancel may make any of the items void
+		return p, err
+	}
+	slices.SortFunc(inOrder, func(a, b *row) int { return cmp.Compare(a.id, b.id) })
+	size := 0
+	for i := 0; i < len(inOrder) && !p.isFull; i++ {
+		r := inOrder[i]
+		if r.version == cancelVersion {
+			p.cancels = append(p.cancels, r)
+		} else {
+			p.items = append(p.items, r)
+		}
+		size += r.size
+		p.last = r.id
+		p.isFull = i+1 == pageRows || size >= pageBytes
+	}
 	return p, err
 }
 
-// A line is the rows of one group of one job, which keep their order.
-type line struct{ job, group string }
-
-func (r *row) line() line { return line{r.job, r.group} }
-
-// firstOutside returns, for the lines of some rows of a page, the ID of the first row that is not in the page and that
-// they may have to wait for. It comes after the page was read: a row that is gone since then is an item.
+// firstOutside returns, for the lines of some items of a page, the ID of the first row that is not among the page's items and
+// that they may have to wait for. It comes after the page was read: a row that is gone since then is passed, or void.
 //
-// For a fresh page, other fresh rows do not count. Those with lower IDs were not committed when the page was read, so
+// For a fresh page, other fresh items do not count. Those with lower IDs were not committed when the page was read, so
 // they have no claim to go first.
 func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line]int64, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	groupMarks, groups := listOf(rows, func(r *row) string { return r.group })
-	jobMarks, jobs := listOf(rows, func(r *row) string { return r.job })
-	idMarks, ids := listOf(p.rows, func(r *row) int64 { return r.id })
-	query := fmt.Sprintf("SELECT job, item_group, min(id) FROM %s WHERE item_group IN %s AND job IN %s AND id NOT IN %s AND id < ?", t.quoted, groupMarks, jobMarks, idMarks)
-	if !p.isHeld {
-		query += fmt.Sprintf(" AND ((version = %d AND held = 1) OR version > %[1]d)", version)
+	isInPage := map[int64]bool{}
+	for _, r := range p.items {
+		isInPage[r.id] = true
 	}
-	args := slices.Concat(groups, jobs, ids, []any{p.rows[len(p.rows)-1].id})
-	return t.queryLines(ctx, query+" GROUP BY item_group, job", args)
+	first := map[line]int64{}
+	for some := range slices.Chunk(rows, rowsPerSearch(rows)) {
+		groupMarks, groups := listOf(some, func(r *row) string { return r.group })
+		jobMarks, jobs := listOf(some, func(r *row) string { return r.job })
+		query := fmt.Sprintf("SELECT job, item_group, min(id) FROM {table} WHERE item_group IN %s AND job IN %s AND id < ?", groupMarks, jobMarks)
+		if !p.isHeld {
+			query += fmt.Sprintf(" AND ((version = %d AND held = 1) OR version > %[1]d)", itemVersion)
+		}
+		query += " GROUP BY item_group, job, CASE WHEN id < ? THEN 0 ELSE id END" // the first before the page, and each within it
+		err := t.queryLines(ctx, query, slices.Concat(groups, jobs, []any{p.last, p.items[0].id}), func(l line, id int64) {
+			if !isInPage[id] {
+				first[l] = min(cmp.Or(first[l], id), id)
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return first, nil
+}
+
+// rowsPerSearch keeps the pairs of a group and a job in one statement at 4,096. With many more, or with a list of IDs
+// to leave out, MySQL gives up on the index and reads the whole table.
+func rowsPerSearch(rows []*row) int {
+	if _, jobs := listOf(rows, func(r *row) string { return r.job }); len(jobs) > 8 {
+		return 64
+	}
+	return pageRows
 }
 
 // linesOf returns the lines of those of some rows that are still in the table, with their IDs.
@@ -94,151 +171,100 @@ func (t *table) linesOf(ctx context.Context, ids []int64) (map[line]int64, error
 	if len(ids) == 0 {
 		return nil, nil
 	}
+	lines := map[line]int64{}
 	marks, args := listOf(ids, func(id int64) int64 { return id })
-	return t.queryLines(ctx, "SELECT job, item_group, id FROM "+t.quoted+" WHERE id IN "+marks, args)
+	return lines, t.queryLines(ctx, "SELECT job, item_group, id FROM {table} WHERE id IN "+marks, args, func(l line, id int64) { lines[l] = id })
 }
 
-func (t *table) queryLines(ctx context.Context, query string, args []any) (map[line]int64, error) {
-	lines := map[line]int64{}
-	err := t.query(ctx, t.db, query, args, func(found *sql.Rows) error {
+func (t *table) queryLines(ctx context.Context, query string, args []any, fn func(line, int64)) error {
+	return t.query(ctx, query, args, func(found *sql.Rows) error {
 		var l line
 		var id int64
-		err := found.Scan(&l.job, &l.group, &id)
-		lines[l] = id
+		err := found.Scan(&l.Job, &l.Group, &id)
+		fn(l, id)
 		return err
 	})
-	return lines, err
 }
 
 // readBodies reads the bodies of rows. A row that is gone gets none.
 func (t *table) readBodies(ctx context.Context, rows []*row) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	var from querier = t.db
-	if t.dialect == MySQL { // by default, a server or a connection may read what is not committed
-		tx, err := t.db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted, ReadOnly: true})
-		if err != nil {
-			return err
-		}
-		defer func() { _ = tx.Rollback() }() // it has changed nothing
-		from = tx
-	}
 	byToken := map[string]*row{}
 	for _, r := range rows {
 		byToken[r.token] = r
 	}
-	marks, ids := listOf(rows, func(r *row) int64 { return r.id })
-	return t.query(ctx, from, "SELECT token, request, payload, written_at FROM "+t.quoted+" WHERE id IN "+marks, ids, func(found *sql.Rows) error {
-		var token string
-		var b body
-		err := found.Scan(&token, &b.request, &b.payload, &b.writtenAt)
-		if r := byToken[token]; r != nil {
-			r.body = &b
+	for some := range slices.Chunk(rows, pageRows) {
+		marks, ids := listOf(some, func(r *row) int64 { return r.id })
+		err := t.queryCommitted(ctx, "SELECT token, request, payload, written_at FROM {table} WHERE id IN "+marks, ids, func(found *sql.Rows) error {
+			var token string
+			var b body
+			err := found.Scan(&token, &b.request, &b.payload, &b.writtenAt)
+			if r := byToken[token]; r != nil {
+				r.body = &b
+			}
+			return err
+		})
+		if err != nil {
+			return err
 		}
-		return err
-	})
+	}
+	return nil
 }
 
-// hasNewer reports whether a newer release has written a row.
+// readLine reads a page of the committed rows of a line that come before an ID, without their payloads. It reads only items,
+// unless the line is that of all jobs.
+func (t *table) readLine(ctx context.Context, l line, before int64) (rows []*row, _ error) {
+	query, args := "SELECT id, token, request FROM {table} WHERE item_group = ?", []any{l.Group}
+	if l.Job != "" { // an expression, because the index of states has all items under this version
+		query += fmt.Sprintf(" AND job = ? AND id < ? AND version + 0 = %d", itemVersion)
+		args = append(args, l.Job, before)
+	}
+	err := t.queryCommitted(ctx, fmt.Sprint(query, " ORDER BY item_group, job, id LIMIT ", pageRows), args, func(found *sql.Rows) error {
+		r := &row{body: &body{}}
+		rows = append(rows, r)
+		return found.Scan(&r.id, &r.token, &r.body.request)
+	})
+	return rows, err
+}
+
+// lastID returns the highest ID, 0 if there is no row.
+func (t *table) lastID(ctx context.Context) (id int64, _ error) {
+	err := t.query(ctx, "SELECT coalesce(max(id), 0) FROM {table}", nil, func(found *sql.Rows) error { return found.Scan(&id) })
+	return id, err
+}
+
+// hasNewer reports whether a newer release has written a row. In passing, it notices a changed default isolation.
 func (t *table) hasNewer(ctx context.Context) (bool, error) {
-	highest := 0
-	err := t.query(ctx, t.db, "SELECT coalesce(max(version), 0) FROM "+t.quoted, nil, func(found *sql.Rows) error { return found.Scan(&highest) })
-	return highest > version, err
+	isolation, highest := "''", 0
+	if t.dialect == PostgreSQL {
+		isolation = defaultIsolation
+	}
+	query := fmt.Sprintf("SELECT coalesce(max(version), 0), %s FROM {table} WHERE version > %d", isolation, newestVersion)
+	err := t.query(ctx, query, nil, func(found *sql.Rows) error { return found.Scan(&highest, &isolation) })
+	t.noteIsolation(isolation)
+	return highest > 0, err
 }
 
 // remove deletes rows, and returns how many were still there.
-func (t *table) remove(ctx context.Context, rows []*row) (int64, error) {
+func (t *table) remove(ctx context.Context, rows []*row) (removed int64, _ error) {
+	statement := "DELETE FROM {table}"
 	if t.dialect == MySQL { // a scan, which MySQL prefers in a small table, would wait for each open transaction
-		return t.change(ctx, "DELETE "+t.quoted+" FROM "+t.quoted+" FORCE INDEX (PRIMARY)", nil, rows)
+		statement = "DELETE {table} FROM {table} FORCE INDEX (PRIMARY)"
 	}
-	return t.change(ctx, "DELETE FROM "+t.quoted, nil, rows)
+	for some := range slices.Chunk(rows, pageRows) {
+		n, err := t.change(ctx, statement, nil, some)
+		if removed += n; err != nil {
+			return removed, err
+		}
+	}
+	return removed, nil
 }
 
 // hold marks rows as held, and says why.
 func (t *table) hold(ctx context.Context, rows []*row, why string) error {
-	target := t.quoted
+	target := "{table}"
 	if t.dialect == MySQL {
 		target += " FORCE INDEX (PRIMARY)"
 	}
 	_, err := t.change(ctx, "UPDATE "+target+" SET held = 1, last_error = ?", []any{why}, rows)
 	return err
-}
-
-// change executes a statement for some rows, and returns how many it has changed. It names their tokens, too, because
-// other rows may have their IDs after a restore, or after a restart of an old MySQL.
-func (t *table) change(ctx context.Context, statement string, args []any, rows []*row) (int64, error) {
-	idMarks, ids := listOf(rows, func(r *row) int64 { return r.id })
-	tokenMarks, tokens := listOf(rows, func(r *row) string { return r.token })
-	if t.dialect == SQLite { // its writers do not queue, but try again, so the lock has to be free half the time
-		t.writing.Lock()
-		defer t.writing.Unlock()
-		began := time.Now()
-		defer func() { _ = sleep.For(ctx, min(time.Since(began), pollEvery)) }()
-	}
-	limited, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	result, err := t.db.ExecContext(limited, t.bind(statement+" WHERE id IN "+idMarks+" AND token IN "+tokenMarks), slices.Concat(args, ids, tokens)...)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
-}
-
-// listOf returns a list for IN with the distinct values of some items, and its arguments. It repeats the last value, so
-// that lists have only four lengths, and do not push the program's statements out of a driver's cache.
-func listOf[I any, V int64 | string](items []I, value func(I) V) (marks string, args []any) {
-	var values []V
-	for _, item := range items {
-		values = append(values, value(item))
-	}
-	slices.Sort(values)
-	values = slices.Compact(values)
-	length := 1
-	for length < len(values) {
-		length *= 8
-	}
-	for i := range length {
-		args = append(args, values[min(i, len(values)-1)])
-	}
-	return "(?" + strings.Repeat(", ?", length-1) + ")", args
-}
-
-// querier is a *sql.DB or a *sql.Tx.
-type querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-}
-
-// query calls scan for each row of a result.
-func (t *table) query(ctx context.Context, from querier, query string, args []any, scan func(*sql.Rows) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	found, err := from.QueryContext(ctx, t.bind(query), args...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = found.Close() }() // Err has its error
-	for found.Next() {
-		if err := scan(found); err != nil {
-			return err
-		}
-	}
-	return found.Err()
-}
-
-// bind gives the question marks of a statement the form of the dialect.
-func (t *table) bind(statement string) string {
-	if t.dialect != PostgreSQL {
-		return statement
-	}
-	var out strings.Builder
-	for i, part := range strings.Split(statement, "?") {
-		if i > 0 {
-			out.WriteString("$" + strconv.Itoa(i))
-		}
-		out.WriteString(part)
-	}
-	return out.String()
 }

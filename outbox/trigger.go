@@ -5,12 +5,15 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/agent/typedjson"
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/tracing"
 )
 
 // Tx is a transaction of the outbox's database: a *sql.Tx, a *sqlx.Tx, or the Statement.ConnPool of a transaction of
@@ -29,19 +32,30 @@ type Tx interface {
 //
 // Without At, the items of a job's group keep their order if they are of one transaction, or if the first transaction has
 // committed before the second began. Items without a Group have no order, so use one if req.Overlap ends earlier items.
-// An item does not get the actor or the trace of ctx.
+//
+// The item gets the actor and the trace of ctx, and the time of this call as its Due.
 func (b *Outbox) Trigger(ctx context.Context, tx Tx, job string, req chronos.TriggerRequest) error {
 	if err := cmp.Or(checkTx(tx), checkJob(job), checkRequest(req)); err != nil {
 		return err
 	}
-	request, err := encodeRequest(req)
+	return b.write(ctx, tx, itemVersion, line{Job: job, Group: req.Group}, storedRequestOf(req, tracing.OfCall(ctx)), req.Payload)
+}
+
+// write writes a row with the actor of ctx.
+func (b *Outbox) write(ctx context.Context, tx Tx, version int, l line, request storedRequest, payload []byte) error {
+	request.Actor = bridge.ActorOf(ctx)
+	if err := checkText("actor", request.Actor, maxName); err != nil {
+		return err
+	}
+	text, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, b.table.insertion, rand.Text(), version, job, req.Group, request, req.Payload, len(req.Payload), time.Now().UnixNano())
-	if err != nil {
-		return fmt.Errorf("outbox: writing an item of job %s: %w", job, err)
+	token := rand.Text()
+	if _, err := tx.ExecContext(ctx, b.table.insertion, token, version, l.Job, l.Group, string(text), payload, len(payload), time.Now().UnixNano()); err != nil {
+		return fmt.Errorf("outbox: writing a row for job %s: %w", l.Job, err)
 	}
+	b.writes.add(tx, token)
 	return nil
 }
 
@@ -91,4 +105,16 @@ func (j *TypedJob[T]) Trigger(ctx context.Context, tx Tx, payload T, req chronos
 		return invalid("payload", "%v", err)
 	}
 	return j.box.Trigger(ctx, tx, j.id, req)
+}
+
+// Cancel writes a row that cancels a group of this job, if the transaction commits. The group's earlier rows become void, and
+// its unfinished executions are canceled when a relay passes the row, as by [chronos.Scheduler.CancelGroup]. That happens
+// exactly once, and never reaches the items of later rows. [Outbox.Trigger] says which rows are earlier.
+//
+// It needs feature level 10, to which the relay raises the scheduler. It refuses an empty name.
+func (j *TypedJob[T]) Cancel(ctx context.Context, tx Tx, group string) error {
+	if err := cmp.Or(checkTx(tx), checkJob(j.id), checkGroup(group)); err != nil {
+		return err
+	}
+	return j.box.write(ctx, tx, cancelVersion, line{Job: j.id, Group: group}, storedRequest{}, nil)
 }

@@ -69,7 +69,7 @@ type Cluster struct {
 	RemoveDeadAfter time.Duration // 0: never
 	FastTakeover    bool          // end the lease of a node whose machine refuses connections to it
 	// Plan fires jobs until its context ends. It runs while this node leads.
-	Plan func(context.Context)
+	Plan func(ctx context.Context, afterOutage bool)
 	// Trouble returns the jobs that Plan cannot plan.
 	Trouble func() map[string]string
 	// Lapsed is called when the node's lease has run out, before anybody else can have what it holds. The session

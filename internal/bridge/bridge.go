@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -19,6 +20,8 @@ type Bridge struct {
 	Source Source
 	// Requests recognizes repeated requests.
 	Requests Requests
+	// Relays has the relays of outboxes.
+	Relays *relays.Set
 	// JobQueues returns the queues of a job, or of all jobs if job is "".
 	JobQueues func(job string) []raftfsm.JobQueue
 	// BackupStore has the automatic backups. It is nil without Options.Backups.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -46,7 +47,7 @@ func TestRelay(t *testing.T) {
 				case outbox.PostgreSQL:
 					d = database{dialect, "pgx", testdb.Postgres(t)}
 				case outbox.MySQL:
-					d = database{dialect, "mysql", testdb.MariaDB(t)}
+					d = database{dialect, "mysql", testdb.MySQL(t)}
 				}
 				var tests sync.WaitGroup
 				defer tests.Wait()
@@ -67,10 +68,15 @@ type service struct {
 	box   *outbox.Outbox
 	s     *chronos.Scheduler
 	log   *rig.SafeBuffer
+	poll  time.Duration
+	// restarts says that the test closes schedulers whose relays run.
+	restarts bool
 
 	// before is called before each statement of the relays, and can fail it.
 	before     atomic.Pointer[func(query string) error]
 	statements atomic.Int64
+	// afterBodies is called when a relay has read the bodies of some rows.
+	afterBodies atomic.Pointer[func()]
 }
 
 func newService(t *testing.T, d database, table string) *service {
@@ -86,8 +92,19 @@ func newService(t *testing.T, d database, table string) *service {
 	return p
 }
 
+// newSimulated returns a service on a fake clock.
+func newSimulated(t *testing.T, s *chronos.Scheduler) *service {
+	d := database{outbox.SQLite, "sqlite", sqliteFile(t) + "&_pragma=journal_mode(WAL)&_pragma=synchronous(off)"}
+	p := &service{T: t, database: d, table: "chronos_outbox", log: &rig.SafeBuffer{}, s: s, restarts: true}
+	p.db = p.open(d.source)
+	var err error
+	p.box, err = outbox.New(t.Context(), p.db, p.options())
+	p.must(err)
+	return p
+}
+
 func (p *service) options() outbox.Options {
-	return outbox.Options{Dialect: p.dialect, Table: p.table, Logger: slog.New(slog.NewTextHandler(p.log, nil))}
+	return outbox.Options{Dialect: p.dialect, Table: p.table, Poll: p.poll, Logger: slog.New(slog.NewTextHandler(p.log, nil))}
 }
 
 func (p *service) newScheduler() *chronos.Scheduler {
@@ -112,15 +129,23 @@ func (p *service) must(err error) {
 }
 
 // relay starts a relay whose statements the test can watch, and returns its end.
-func (p *service) relay() (stop func()) {
+func (p *service) relay() (stop func()) { return p.run(p.watchedBox(), p.s) }
+
+func (p *service) watchedBox() *outbox.Outbox {
 	box, err := outbox.New(p.Context(), p.watchedDB(), p.options())
 	p.must(err)
+	return box
+}
+
+func (p *service) run(box *outbox.Outbox, s *chronos.Scheduler) (stop func()) {
 	ctx, cancel := context.WithCancel(p.Context())
 	ended := make(chan error)
-	go func() { ended <- box.Run(ctx, p.s) }()
+	go func() { ended <- box.Run(ctx, s) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		p.must(<-ended)
+		if err := <-ended; !errors.Is(err, chronos.ErrClosed) || !p.restarts {
+			p.must(err)
+		}
 	})
 	p.Cleanup(stop)
 	return stop
@@ -158,7 +183,37 @@ func (c watchedConn) Prepare(query string) (driver.Stmt, error) {
 			return nil, err
 		}
 	}
-	return c.Conn.Prepare(query)
+	stmt, err := c.Conn.Prepare(query)
+	if after := c.p.afterBodies.Load(); after != nil && err == nil && strings.Contains(query, "payload, written_at") {
+		return watchedStmt{stmt, *after}, nil
+	}
+	return stmt, err
+}
+
+type watchedStmt struct {
+	driver.Stmt
+	after func()
+}
+
+func (s watchedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return s.Stmt.(driver.StmtQueryContext).QueryContext(ctx, args)
+}
+
+func (s watchedStmt) Close() error {
+	defer s.after()
+	return s.Stmt.Close()
+}
+
+// stallNextRead has the next relay that reads rows keep them, from when hasRead is closed until goOn is called.
+func (p *service) stallNextRead() (hasRead <-chan struct{}, goOn func()) {
+	read, resume := make(chan struct{}), make(chan struct{})
+	p.afterBodies.Store(new(func() {
+		if p.afterBodies.Swap(nil) != nil {
+			close(read)
+			<-resume
+		}
+	}))
+	return read, func() { close(resume) }
 }
 
 func (p *service) watch(before func(query string) error) { p.before.Store(&before) }
@@ -191,6 +246,16 @@ func (p *service) commit(job string, notes ...string) {
 	p.must(tx.Commit())
 }
 
+func (p *service) cancel(tx *sql.Tx, job, group string) {
+	p.must(outbox.For[string](p.box, job).Cancel(p.Context(), tx, group))
+}
+
+func (p *service) commitCancel(job, group string) {
+	tx := p.begin()
+	p.cancel(tx, job, group)
+	p.must(tx.Commit())
+}
+
 func (p *service) commitRequests(job string, requests ...chronos.TriggerRequest) {
 	tx := p.begin()
 	for _, req := range requests {
@@ -213,7 +278,18 @@ func (p *service) items(job string) (all []chronos.Execution) {
 		all = append(all, x)
 	}
 	slices.Reverse(all)
+	slices.SortStableFunc(all, func(a, b chronos.Execution) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return all
+}
+
+// states returns the notes of a job's items with their statuses, sorted.
+func (p *service) states(job string) string {
+	var all []string
+	for _, x := range p.items(job) {
+		all = append(all, x.Note+":"+string(x.Status))
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
 }
 
 // notes returns the notes of a job's items, by group, and in their order within each.

@@ -46,6 +46,13 @@ var scenarios = map[string]func(*service){
 	"creation":            creation,
 	"own_migration":       ownMigration,
 	"uncommitted_reads":   uncommittedReads,
+	"caller":              caller,
+	"void_rows":           voidRows,
+	"void_read_rows":      voidReadRows,
+	"cancel_rows":         cancelRows,
+	"stuck_rows":          stuckRows,
+	"serializable":        serializable,
+	"tenant":              tenant,
 }
 
 var mail = chronos.Job{ID: "mail"}
@@ -318,13 +325,13 @@ func everyNode(p *service) {
 func newerRow(p *service) {
 	p.put(mail)
 	p.commit("mail", "a1", "a2", "a3", "b1", "-1", "-2")
-	p.exec("UPDATE {table} SET version = 2 WHERE id IN (2, 5)")
+	p.exec("UPDATE {table} SET version = 3 WHERE id IN (2, 5)")
 	p.relay()
 	p.awaitRows(3, 1)
 	p.awaitLog("a newer release has written rows")
 	p.wantNoWrites()
 	p.want("items", p.notes("mail"), "-2 a1 b1")
-	p.exec("DELETE FROM {table} WHERE version = 2 AND held = 0") // as its relay does
+	p.exec("DELETE FROM {table} WHERE version = 3 AND held = 0") // as its relay does
 	p.awaitRows(0, 0)
 	p.want("afterwards", p.notes("mail"), "-2 a1 a3 b1")
 	p.awaitLog("the rows of a newer release are gone")
@@ -338,15 +345,16 @@ func failDeletions(query string) error {
 }
 
 func failedDeletion(p *service) {
-	p.put(mail)
-	p.commit("mail", "a1", "b1")
+	p.put(mail, chronos.Job{ID: "bill"})
+	p.commit("mail", "a1")
+	p.commit("bill", "b1")
 	p.watch(failDeletions)
 	stop := p.relay()
 	p.awaitLog("the database fails")
-	_, err := p.s.Erase(p.Context(), "b") // its key is gone, so a repeat would bring it back
-	p.must(err)
+	p.must(p.s.DeleteWith(p.Context(), "bill", chronos.DeleteOptions{Erase: true})) // its key is gone, so a repeat would bring it back
+	p.put(chronos.Job{ID: "bill"})
 	p.letRelayLook()
-	p.want("items", p.notes("mail"), "a1")
+	p.want("items", p.notes("mail")+p.notes("bill"), "a1")
 	p.before.Store(nil)
 	p.awaitRows(0, 0)
 	p.awaitLog("the database works again")
@@ -550,16 +558,27 @@ func uncommittedReads(p *service) {
 	}
 	config, err := mysql.ParseDSN(p.source)
 	p.must(err)
-	config.Params = map[string]string{"tx_isolation": "'READ-UNCOMMITTED'"}
+	config.Params = map[string]string{p.isolationVariable(): "'READ-UNCOMMITTED'"}
 	p.source = config.FormatDSN()
 	p.put(mail)
 	tx := p.begin()
 	p.write(tx, "mail", "a-rolled-back")
-	p.commit("mail", "a1")
+	p.commit("mail", "a1", "b1")
+	p.cancel(tx, "mail", "b")
 	p.relay()
-	p.awaitRows(0, 0)
+	p.await("the first item", func() bool { return len(p.items("mail")) > 0 })
+	n, err := p.s.CancelGroup(p.Context(), "mail", "a")
+	p.want("canceled", []any{n, err}, "[1 <nil>]")
 	p.must(tx.Rollback())
-	p.want("items", p.notes("mail"), "a1")
+	p.awaitRows(0, 0)
+	p.want("items", p.states("mail"), "a1:canceled b1:pending")
+}
+
+// isolationVariable returns the name that this server has for the isolation of a connection.
+func (p *service) isolationVariable() (name string) {
+	query := "SHOW VARIABLES WHERE variable_name IN ('tx_isolation', 'transaction_isolation')"
+	p.must(p.db.QueryRowContext(p.Context(), query).Scan(&name, new(string)))
+	return name
 }
 
 func failSweeps(query string) error {

@@ -32,8 +32,8 @@ type Config struct {
 	Sessions func() map[string]*store.Session
 	// Propose commits a command, and stamps it with the wall clock.
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
-	// Plan fires jobs until its context ends.
-	Plan func(context.Context)
+	// Plan fires jobs until its context ends. afterOutage is false if this node takes over a cluster that was working.
+	Plan func(ctx context.Context, afterOutage bool)
 	// Trouble returns the jobs that this node cannot plan, and Now the time of the cluster.
 	Trouble func() map[string]string
 	Now     func() time.Time
@@ -96,6 +96,9 @@ func (l *leader) lead() {
 			l.doDuties()
 		} else {
 			l.planner.stop()
+			if l.Node.Follows() {
+				l.planner.workedAt = time.Now()
+			}
 		}
 		select {
 		case <-next:
@@ -114,9 +117,11 @@ func (l *leader) doDuties() {
 	sessions := l.Sessions()
 	l.updateUnschedulable(sessions) // first, so that no job goes to a silent node
 	if anyNodeRuns(sessions) {
-		l.planner.start(l.ctx)
+		l.planner.start(l.ctx, time.Since(l.planner.workedAt) > l.Lease)
+		l.planner.workedAt = time.Now()
 	} else {
 		l.planner.stop()
+		l.planner.workedAt = time.Time{}
 	}
 	l.expireLeases(sessions)
 	RaiseLevel(l.ctx, l.Node, l.Logger)
@@ -156,18 +161,19 @@ func (l *leader) inSteps(step func(after string) *raftfsm.Command) error {
 
 // planning is the planner while it runs in a goroutine of its own.
 type planning struct {
-	run    func(context.Context)
-	cancel context.CancelFunc // nil while it does not run
-	done   sync.WaitGroup
+	run      func(ctx context.Context, afterOutage bool)
+	cancel   context.CancelFunc // nil while it does not run
+	done     sync.WaitGroup
+	workedAt time.Time // when this node has last planned, or followed a leader
 }
 
 // start runs the planner in a goroutine, unless it runs already.
-func (p *planning) start(ctx context.Context) {
+func (p *planning) start(ctx context.Context, afterOutage bool) {
 	if p.cancel != nil {
 		return
 	}
 	ctx, p.cancel = context.WithCancel(ctx)
-	p.done.Go(func() { p.run(ctx) })
+	p.done.Go(func() { p.run(ctx, afterOutage) })
 }
 
 // stop ends the planner, if it runs, and waits for it.

@@ -1,0 +1,78 @@
+package relays
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/disk/duties"
+)
+
+// After an outage, a waiting row may settle what an overdue timer is about to decide: the order is paid, or the reminder
+// is moved. A program starts its relay beside Run, in no certain order, so the notes say how many tables to expect.
+
+const (
+	// longestHold is how long timers wait for rows.
+	longestHold = 30 * time.Second
+	// relayPatience is how long after the beginning of Run an expected relay may come.
+	relayPatience = time.Second
+	// forgetAfter is how long a Run lasts before the relays that have not come count as gone from the program.
+	forgetAfter = time.Minute
+)
+
+// BeginRun notes that Run lasts until end is called.
+func (s *Set) BeginRun() (end func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.runBegan = time.Now()
+	s.announce()
+	forget := time.AfterFunc(forgetAfter, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.notes().Edit(func(n *duties.Notes) { n.Outboxes = len(s.tables) })
+	})
+	return func() { forget.Stop() }
+}
+
+// Hold returns the function that waits until timers may go on after an outage, or nil if they need not wait.
+func (s *Set) Hold() func(context.Context) {
+	var expected int
+	s.notes().Edit(func(n *duties.Notes) { expected = n.Outboxes })
+	if expected == 0 {
+		return nil
+	}
+	return func(ctx context.Context) { s.awaitRows(ctx, expected) }
+}
+
+// awaitRows waits for the relays of some number of tables to come, and to pass the rows that wait.
+func (s *Set) awaitRows(ctx context.Context, expected int) {
+	ctx, cancel := context.WithTimeout(ctx, longestHold)
+	defer cancel()
+	var passing sync.WaitGroup
+	defer passing.Wait()
+	for asked := map[Table]bool{}; ; {
+		s.mu.Lock()
+		for r := range s.running {
+			if !asked[r.Table] {
+				asked[r.Table] = true
+				passing.Go(func() { r.PassWaiting(ctx) })
+			}
+		}
+		runBegan, changed := s.runBegan, s.changed
+		s.mu.Unlock()
+		if len(asked) >= expected {
+			return
+		}
+		var tooLate <-chan time.Time
+		if !runBegan.IsZero() { // the leader of a cluster may plan before its own Run
+			tooLate = time.After(time.Until(runBegan.Add(relayPatience)))
+		}
+		select {
+		case <-changed:
+		case <-tooLate:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
