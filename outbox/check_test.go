@@ -129,6 +129,11 @@ func TestMistakesFailTheCall(t *testing.T) {
 		{"TriggerRequest.Key", box.Trigger(ctx, tx, "mail", chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + "1"})},
 		{"TriggerRequest.Payload", For[string](box, "mail").Trigger(ctx, tx, strings.Repeat("a", 999_999), none)},
 		{"TriggerRequest.Payload", For[string](box, "mail").Trigger(ctx, tx, "", chronos.TriggerRequest{Payload: []byte{}})},
+		{"tx", For[string](box, "mail").Cancel(ctx, &sql.DB{}, "a")},
+		{"job", For[string](box, "").Cancel(ctx, tx, "a")},
+		{"group", For[string](box, "mail").Cancel(ctx, tx, "")},
+		{"group", For[string](box, "mail").Cancel(ctx, tx, "a\x00")},
+		{"actor", box.Trigger(chronos.WithActor(ctx, strings.Repeat("a", 257)), tx, "mail", none)},
 		{"payload", For[hidden](box, "mail").Trigger(ctx, tx, hidden{}, none)},
 		{"payload", For[map[string]any](box, "mail").Trigger(ctx, tx, map[string]any{"f": func() {}}, none)},
 	} {
@@ -146,6 +151,8 @@ func TestMistakesFailTheCall(t *testing.T) {
 	rig.WantField(t, err, "db")
 	_, err = New(ctx, &sql.DB{}, Options{})
 	rig.WantField(t, err, "Options.Dialect")
+	_, err = New(ctx, &sql.DB{}, Options{Dialect: SQLite, Poll: -1})
+	rig.WantField(t, err, "Options.Poll")
 	for _, table := range []string{"Outbox", "a b", `a"`, "a;", "1a", "a.b.c", ".a", "a\n", strings.Repeat("a", 51)} {
 		_, err = Options{Dialect: MySQL, Table: table}.Schema()
 		rig.WantField(t, err, "Options.Table")

@@ -9,7 +9,7 @@
 //
 // Enqueue writes a row into a table, and [TypedJob.Trigger] does so with options. Run is the relay: it turns each committed
 // row into one item, and deletes the row. So a web tier can enqueue while all workers are down.
-// [Outbox.Backlog] tells a health check what waits.
+// [TypedJob.Cancel] cancels a group in a transaction, and [Outbox.Backlog] tells a health check what waits.
 //
 // The [manual] says what happens if a row cannot become an item, and where "exactly one" ends.
 //

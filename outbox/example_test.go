@@ -3,7 +3,6 @@ package outbox_test
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -76,17 +75,6 @@ func ExampleTypedJob_Enqueue() {
 func ExampleOutbox_Trigger() {
 	erase := chronos.Job{ID: "erase", Retry: chronos.Retry{MaxAttempts: 20}}
 	chronos.Define(s, erase, func(ctx context.Context, x chronos.Execution, _ struct{}) error {
-		if _, err := db.ExecContext(ctx, `DELETE FROM chronos_outbox WHERE item_group = $1 AND job <> 'erase'`, x.Group); err != nil {
-			return err
-		}
-		for _, job := range []string{"mail", "digest"} { // the customer's other jobs
-			if err := s.EndGroup(ctx, job, x.Group); err != nil && !errors.Is(err, chronos.ErrNotFound) {
-				return err
-			}
-		}
-		if err := chronos.Sleep(ctx, "relays", time.Minute); err != nil { // one may have read a row just before
-			return err
-		}
 		_, err := s.Erase(ctx, x.Group)
 		return err
 	})
@@ -106,6 +94,26 @@ func ExampleOutbox_Trigger() {
 		return tx.Commit()
 	}
 	fmt.Println(remove(context.Background(), "4711"))
+}
+
+// A paid order needs no reminder.
+func ExampleTypedJob_Cancel() {
+	remind := outbox.For[Mail](box, "remind")
+	pay := func(ctx context.Context, id string) error {
+		tx, err := db.BeginTx(ctx, nil)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		if _, err := tx.ExecContext(ctx, `UPDATE orders SET paid = true WHERE id = $1`, id); err != nil {
+			return err
+		}
+		if err := remind.Cancel(ctx, tx, "order/"+id); err != nil {
+			return err
+		}
+		return tx.Commit()
+	}
+	fmt.Println(pay(context.Background(), "17"))
 }
 
 func ExampleOutbox_Backlog() {
