@@ -399,6 +399,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	s.outcomes.start()
 	s.overdueJobs.Start()
 	s.findingsLog.Start()
+	s.relays.NoteOpen()
 	return s, nil
 }
 

@@ -59,10 +59,18 @@ type groupEnding struct {
 }
 
 func (e groupEnding) run(ctx context.Context) error {
-	if err := e.voidRows(ctx); err != nil {
+	if err := e.MakeCurrent(ctx); err != nil {
 		return err
 	}
-	if err := e.MakeCurrent(ctx); err != nil {
+	// A handler may write a row and return, and a row may become an item. So work counts before and after the rows are void.
+	hadWork := false
+	if e.s.relays.HasTables() {
+		var err error
+		if hadWork, err = e.hasWork(ctx); err != nil {
+			return err
+		}
+	}
+	if err := e.voidRows(ctx); err != nil {
 		return err
 	}
 	isScheduled, wasPaused, err := e.readGroup()
@@ -72,7 +80,7 @@ func (e groupEnding) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !isScheduled && !wasPaused {
+	if !isScheduled && !wasPaused && !hadWork {
 		if has, err := e.hasWork(ctx); !has || err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ import (
 // plan runs the planner. After an outage, the waiting rows of outboxes go before the timers.
 func (s *Scheduler) plan(ctx context.Context, afterOutage bool) {
 	var hold func(context.Context)
-	if afterOutage {
+	if afterOutage || s.othersWereDown() { // the first leader may not have lasted
 		hold = s.relays.Hold()
 	}
 	s.planner.RunAfter(ctx, hold)
@@ -196,7 +196,7 @@ func (s *Scheduler) void(ctx context.Context, c *commit.Call, l relays.Line, ins
 		return voided, err
 	case s.hasFences(): // even without rows: a relay may have one that another has deleted
 		return voided, s.raiseFences(ctx, c.Part(), l)
-	case s.commits.Clustered && len(voided.Keys) > 0:
+	case s.commits.Clustered && (insists || len(voided.Keys) > 0):
 		return voided, s.awaitLastCalls(ctx, true)
 	}
 	return voided, nil

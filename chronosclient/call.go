@@ -32,6 +32,7 @@ type call struct {
 	// mayBeRepeated reports whether a refusal may have answered a proxy's repeat of a request that had taken effect.
 	mayBeRepeated bool
 	position      string // of the log at the call's newest read; the scheduler tells from it what is newer than the call
+	hasOutbox     bool   // that read has said that the scheduler has the relay of an outbox
 }
 
 func (c *Client) newCall() *call { return &call{Client: c} }

@@ -2,7 +2,6 @@ package chronosclient
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 )
@@ -16,10 +15,9 @@ func (c *Client) Erase(ctx context.Context, group string) (int, error) {
 	if err := checkName("group", group); err != nil {
 		return 0, err
 	}
-	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
 	call := c.newCall()
 	var erased countJSON
-	err := call.do(ctx, request{method: http.MethodPost, path: "/groups:erase", body: body, status: http.StatusOK}, &erased)
+	err := call.do(ctx, request{method: http.MethodPost, path: "/groups:erase", body: groupBody(group), status: http.StatusOK}, &erased)
 	if errors.Is(err, ErrNotFound) { // the caller must not conclude that the group has no data
 		return 0, call.fail(invalid("Config.URL", "does not lead to the API"), nil)
 	}

@@ -11,7 +11,8 @@ import (
 
 // CancelGroup cancels the executions of a group that are unfinished when the call begins. Waiting executions end at once,
 // and running executions are asked to stop. It returns their number, which is too low if an answer was lost. It refuses
-// an empty name, and needs the actions read and cancel.
+// an empty name, and needs the actions read and cancel. If the scheduler has the relay of an outbox, the group's committed
+// rows become void, and count.
 //
 // Items that are enqueued, replaced or redriven during the call stay, also if the client or a proxy repeats the request.
 func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error) {
@@ -24,12 +25,18 @@ func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error
 	if err := call.do(ctx, get("/executions", unfinished), &newest); err != nil {
 		return 0, err
 	}
+	var changed countJSON
+	if call.hasOutbox { // its rows are in no list, and become items at any time
+		if err := call.post(ctx, jobPath(job)+":cancel-group", groupBody(group), http.StatusOK, &changed); err != nil {
+			return 0, err
+		}
+		return *changed.Count, nil
+	}
 	if len(newest.Items) == 0 { // a mistyped job must not look like an empty group
 		return 0, call.do(ctx, get(jobPath(job), synced), nil)
 	}
 	// A trigger is due at the time of its call. This bound spares later triggers even if the scheduler cannot use call.position.
 	upToNewest := url.Values{"job": {job}, "group": {group}, "to": {newest.Items[0].Due.Format(time.RFC3339Nano)}}
-	var changed countJSON
 	if err := call.do(ctx, request{method: http.MethodPost, path: "/executions:cancel", query: upToNewest, status: http.StatusOK}, &changed); err != nil {
 		return 0, err
 	}
@@ -43,8 +50,12 @@ func (c *Client) EndGroup(ctx context.Context, job, group string) error {
 	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
 		return err
 	}
+	return c.newCall().post(ctx, jobPath(job)+":end-group", groupBody(group), http.StatusNoContent, nil)
+}
+
+func groupBody(group string) []byte {
 	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
-	return c.newCall().post(ctx, jobPath(job)+":end-group", body, http.StatusNoContent, nil)
+	return body
 }
 
 // EndGroup is [Client.EndGroup] for this job.

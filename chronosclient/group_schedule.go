@@ -94,8 +94,7 @@ func (c *Client) Unschedule(ctx context.Context, job, group string) error {
 	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
 		return err
 	}
-	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
-	return c.newCall().post(ctx, jobPath(job)+":unschedule", body, http.StatusNoContent, nil)
+	return c.newCall().post(ctx, jobPath(job)+":unschedule", groupBody(group), http.StatusNoContent, nil)
 }
 
 // ScheduleOf returns the schedule of a group, with all changes that any node has acknowledged, or ErrNotFound. It needs

@@ -99,6 +99,7 @@ func (c *call) send(ctx context.Context, r request, out any) *failure {
 	c.clock.note(r, resp.Header)
 	if !r.writes() {
 		c.position = resp.Header.Get(positionHeader)
+		c.hasOutbox = resp.Header.Get("Chronos-Outbox") != ""
 	}
 	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 	switch {

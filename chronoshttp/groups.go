@@ -23,10 +23,17 @@ func pauseGroup(c *call) error {
 
 func cancelGroup(c *call) error {
 	var body apijson.Group
-	if err := c.readBody(&body); err != nil {
+	if err := cmp.Or(c.readBody(&body), c.recognizeRepeats()); err != nil {
 		return err
 	}
-	n, err := c.sched().CancelGroup(c.ctx, c.id, body.Group)
+	if err := c.refuseIfForgotten(); err != nil {
+		return err
+	}
+	var n int
+	err := c.once(func() (err error) {
+		n, err = c.sched().CancelGroup(c.ctx, c.id, body.Group)
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -15,6 +16,9 @@ var (
 	headerRequestID = param{name: "Chronos-Request-Id", kind: "string", doc: "a random text, the same in each repeat: the request then takes effect once. If a node dies during an erasure or a change of schedules, the repeat makes that change again. To recognize a repeat, the nodes remember the last 16384 changes"}
 	headerPosition  = param{name: "Chronos-Position", kind: "integer", doc: "with Chronos-Request-Id: the header of this name from an earlier read with sync=true. A cancellation leaves newer items, and a refusal can say unapplied"}
 )
+
+// headerOutbox tells chronosclient that a group may have work which no list of executions shows.
+const headerOutbox = "Chronos-Outbox"
 
 func (c *call) requests() bridge.Requests { return bridge.Of(c.sched()).Requests }
 
@@ -56,6 +60,18 @@ func (c *call) once(work func() error) error {
 		return work()
 	}
 	return c.requests().Once(c.ctx, r, work)
+}
+
+// refuseIfForgotten refuses a request with a position if the scheduler cannot tell what is newer than that.
+func (c *call) refuseIfForgotten() error {
+	r := bridge.ScopeOf(c.ctx).Request
+	if r == nil || r.Since == 0 {
+		return nil
+	}
+	if effect, err := c.requests().EffectOf(r); err != nil || effect != bridge.EffectUnknown {
+		return err
+	}
+	return fmt.Errorf("%w: too much has changed since %s to leave newer items; read it again (%w)", chronos.ErrConflict, headerPosition.name, chronos.ErrUncertain)
 }
 
 // withEarlierEffect adds to a refusal whether an earlier copy of the request has taken effect.

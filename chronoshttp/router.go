@@ -182,5 +182,8 @@ func (c *call) syncIfAsked() error {
 		return err
 	}
 	c.w.Header().Set(headerPosition.name, strconv.FormatUint(c.requests().Position(), 10))
+	if bridge.Of(c.sched()).Relays.HasTables() {
+		c.w.Header().Set(headerOutbox, "true")
+	}
 	return nil
 }

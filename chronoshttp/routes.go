@@ -173,8 +173,8 @@ var groupRoutes = []route{
 		body: apijson.Group{}, status: http.StatusOK, result: apijson.Job{}, run: resumeGroup,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
-		body: apijson.Group{}, status: http.StatusOK, result: apijson.Changed{}, run: cancelGroup, query: []param{paramNote},
+		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group, and its rows in an outbox; a paused group stays paused",
+		body: apijson.Group{}, status: http.StatusOK, result: apijson.Changed{}, run: cancelGroup, query: []param{paramNote}, header: []param{headerRequestID, headerPosition},
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:end-group", action: ActionCancel, name: "endGroup", status: http.StatusNoContent, run: endGroup,

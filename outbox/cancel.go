@@ -8,17 +8,17 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/store"
 )
 
 // cancel passes rows that cancel a group. They need not wait for the earlier rows of their lines, because they make them void.
 // They do that even if their job does not exist, or those rows would start with it.
 func (p *pass) cancel(ctx context.Context) error {
-	p.findJobs(ctx)
 	for _, r := range p.rows {
-		r.err = cmp.Or(checkGroup(r.group), r.err) // an empty one would select all
+		r.err = cmp.Or(checkGroup(r.group), p.checkKnown(r.job)) // an empty group would select all
 	}
 	untried := slices.DeleteFunc(slices.Clone(p.rows), func(r *row) bool { return r.err != nil && (r.isHeld || !errors.Is(r.err, errNoJob)) })
-	if err := p.table.readBodies(ctx, untried); err != nil {
+	if err := p.table.readBodies(ctx, p.notVoid(untried)); err != nil {
 		return err
 	}
 	if err := p.voidEarlier(ctx, slices.DeleteFunc(untried, func(r *row) bool { return r.body == nil })); err != nil {
@@ -36,7 +36,7 @@ func (p *pass) cancel(ctx context.Context) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.patience)
+	ctx, cancel := context.WithTimeout(ctx, p.storeWithin)
 	defer cancel()
 	refusals, err := bridge.CallsOf(p.s).PassCancels(ctx, p.reading, cancels)
 	for i, r := range rows {
@@ -46,6 +46,18 @@ func (p *pass) cancel(ctx context.Context) error {
 		r.isPassed = r.err == nil
 	}
 	return nil
+}
+
+// checkKnown fails for a job that the scheduler has no record of. A deleted one has nothing to cancel, so its rows need not
+// wait for its return.
+func (p *pass) checkKnown(job string) error {
+	return bridge.Of(p.s).Source.View(func(r *store.Reader) error {
+		record, err := r.Job(job)
+		if record == nil {
+			return cmp.Or(err, errNoJob)
+		}
+		return nil
+	})
 }
 
 // voidEarlier deletes the items that come before some cancels in their lines.

@@ -13,7 +13,7 @@ const (
 	// A poll of an empty table is costly while an old snapshot keeps the deleted rows. So the rest after it is costRest
 	// times as long, less freeRest, which leaves the polls of a healthy database alone.
 	costRest    = 10
-	freeRest    = 50 * time.Millisecond
+	freeRest    = 100 * time.Millisecond
 	longestRest = 5 * time.Second
 	// lastDeletion is how long a relay that is stopped still tries to delete the rows that it has passed.
 	lastDeletion = 2 * time.Second
@@ -22,8 +22,8 @@ const (
 // A lane passes one page after the other.
 type lane struct {
 	*relay
-	patience time.Duration // with the scheduler
-	step     func(context.Context, *backlog) (pause, error)
+	storeWithin time.Duration // its patience with the scheduler
+	step        func(context.Context, *backlog) (pause, error)
 	// nextLook returns when there is a reason for the next step, or latest if that is earlier. wake tells of a new reason.
 	nextLook func(looked, latest time.Time) time.Time
 	wake     chan struct{}
@@ -37,12 +37,12 @@ type lane struct {
 	costs     [3]time.Duration // of the last reads, the newest first
 }
 
-// A pause lasts for most, or less if there is a reason, but for least in any case.
-type pause struct{ least, most time.Duration }
+// A pause lasts for usual, or less if there is a reason, but for least in any case.
+type pause struct{ least, usual time.Duration }
 
-func (r *relay) newLane(patience time.Duration, step func(context.Context, *backlog) (pause, error), nextLook func(looked, latest time.Time) time.Time) *lane {
+func (r *relay) newLane(storeWithin time.Duration, step func(context.Context, *backlog) (pause, error), nextLook func(looked, latest time.Time) time.Time) *lane {
 	return &lane{
-		relay: r, patience: patience, step: step, nextLook: nextLook,
+		relay: r, storeWithin: storeWithin, step: step, nextLook: nextLook,
 		wake: make(chan struct{}, 1), progress: make(chan struct{}, 1), blockers: map[line]int64{},
 	}
 }
@@ -82,7 +82,7 @@ func (l *lane) tryStep(ctx context.Context) (next pause, err error) {
 
 // rest waits for the next step after one that began at some time.
 func (l *lane) rest(ctx context.Context, began time.Time, p pause) {
-	earliest, latest := time.Now().Add(p.least), time.Now().Add(p.most)
+	earliest, latest := time.Now().Add(p.least), time.Now().Add(p.usual)
 	for !l.hasEnded(ctx) && !l.waiting.Load().isNew() {
 		left := max(time.Until(l.nextLook(began, latest)), time.Until(earliest))
 		if left <= 0 {

@@ -41,14 +41,14 @@ func (p *pass) storeItems(ctx context.Context) error {
 	if err := p.findBlocked(ctx); err != nil {
 		return err
 	}
-	if err := p.table.readBodies(ctx, p.candidates()); err != nil {
+	if err := p.table.readBodies(ctx, p.notVoid(p.candidates())); err != nil {
 		return err
 	}
 	byJob := map[string][]*row{}
 	for _, r := range p.beginStoring() {
 		byJob[r.job] = append(byJob[r.job], r)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.patience)
+	ctx, cancel := context.WithTimeout(ctx, p.storeWithin)
 	defer cancel()
 	var all sync.WaitGroup // so that the jobs share their writes to the disk
 	for _, rows := range byJob {
@@ -61,6 +61,11 @@ func (p *pass) storeItems(ctx context.Context) error {
 // candidates returns the rows that may still pass.
 func (p *pass) candidates() []*row {
 	return slices.DeleteFunc(slices.Clone(p.rows), func(r *row) bool { return r.err != nil })
+}
+
+// notVoid leaves out the rows that a call has made void, and could not delete yet. Without their bodies, they count as gone.
+func (p *pass) notVoid(rows []*row) []*row {
+	return slices.DeleteFunc(slices.Clone(rows), p.table.silence.isVoid)
 }
 
 // beginStoring returns the candidates that are neither gone nor void.

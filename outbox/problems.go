@@ -76,7 +76,7 @@ func (p *problems) noteSilence(lasts bool) {
 		p.silence.End(p.log, "outbox: Cancel, EndGroup and Erase reach the waiting rows again")
 		return
 	}
-	p.silence.Warn(p.log, "outbox: the database has not answered in time; until it does, Cancel and EndGroup leave the waiting rows, and Erase fails",
+	p.silence.Warn(p.log, "outbox: the database has not answered in time; until it does, Cancel and EndGroup leave further waiting rows, and Erase fails",
 		"advice", "check the database. Inside a transaction, use Cancel of the outbox's job, which takes the transaction")
 }
 

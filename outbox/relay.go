@@ -116,10 +116,12 @@ func (r *relay) passFresh(ctx context.Context, waiting *backlog) (pause, error) 
 		return pause{restFor, restFor}, err
 	case done.wasOvertaken():
 		return pause{least, max(restFor, r.poll)}, err
-	case p.isFull && done.passed+done.held+done.gone > 0:
+	case p.isFull && done.passed+done.held > 0:
 		return pause{}, err
 	case done.mustReadAgain:
 		return pause{least, readAgainAfter}, err
+	case p.isFull: // its rows are gone, or on MySQL not committed
+		return pause{least, min(r.poll, defaultPoll)}, err
 	}
 	return pause{least, r.poll}, err
 }

@@ -132,6 +132,11 @@ func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line
 	if len(rows) == 0 {
 		return nil, nil
 	}
+	if !p.isHeld && len(rows) > fewRows {
+		if may, err := t.mayBlockFresh(ctx, p.last); !may || err != nil {
+			return nil, err
+		}
+	}
 	isInPage := map[int64]bool{}
 	for _, r := range p.items {
 		isInPage[r.id] = true
@@ -155,6 +160,21 @@ func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line
 		}
 	}
 	return first, nil
+}
+
+// fewRows is for how many rows a search of their lines costs no more than mayBlockFresh.
+const fewRows = 8
+
+// mayBlockFresh reports whether any row before an ID can hold up a fresh item. Mostly none can.
+func (t *table) mayBlockFresh(ctx context.Context, before int64) (may bool, _ error) {
+	query := fmt.Sprintf("SELECT (SELECT min(id) FROM {table} WHERE version = %d AND held = 1), (SELECT max(version) FROM {table} WHERE version > %[1]d)", itemVersion)
+	err := t.query(ctx, query, nil, func(found *sql.Rows) error {
+		var firstHeld, otherVersion sql.NullInt64
+		err := found.Scan(&firstHeld, &otherVersion)
+		may = otherVersion.Valid || (firstHeld.Valid && firstHeld.Int64 < before)
+		return err
+	})
+	return may, err
 }
 
 // rowsPerSearch keeps the pairs of a group and a job in one statement at 4,096. With many more, or with a list of IDs
@@ -210,8 +230,8 @@ func (t *table) readBodies(ctx context.Context, rows []*row) error {
 	return nil
 }
 
-// readLine reads a page of the committed rows of a line that come before an ID, without their payloads. It reads only items,
-// unless the line is that of all jobs.
+// readLine reads a page of the committed items of a line that come before an ID, without their payloads. For a group in all
+// jobs, it reads rows of every version and ID.
 func (t *table) readLine(ctx context.Context, l line, before int64) (rows []*row, _ error) {
 	query, args := "SELECT id, token, request FROM {table} WHERE item_group = ?", []any{l.Group}
 	if l.Job != "" { // an expression, because the index of states has all items under this version

@@ -2,13 +2,17 @@ package outbox
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"sync/atomic"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/base/sleep"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 )
 
 // The scheduler's Cancel, EndGroup and Erase delete the waiting rows of their group. Their caller may be the very reason
@@ -17,70 +21,119 @@ import (
 const (
 	// voidPatience is how long such a call waits for one answer.
 	voidPatience = time.Second
-	// maxStarved limits how often that time is quartered for a pool without a free connection.
-	maxStarved = 4
+	// If each transaction of a program makes such a call, they must not take a second each. So where the caller may be in
+	// its own way, each silence within recentFor of the last quarters the patience, at most maxRecent times.
+	recentFor = 10 * time.Second
+	maxRecent = 4
 )
 
 var errSilent = fmt.Errorf("outbox: the database has not answered within %v: %w", voidPatience, context.DeadlineExceeded)
 
-// silence is the time from a call's wait in vain to the next answer of the database.
-type silence struct {
-	lasts atomic.Bool
-	began chan struct{} // for the relay that ends it
-	// starved counts the calls in a row that have waited in vain for a connection. If each transaction of a program
-	// makes such a call, they must not take a second each.
-	starved atomic.Int32
+// errClosed returns the error of a closed database, which package sql does not export.
+func errClosed() error {
+	db := sql.OpenDB(nil)
+	_ = db.Close()
+	return db.PingContext(context.Background())
 }
 
-func newSilence() *silence { return &silence{began: make(chan struct{}, 1)} }
+// silence is the time from a call's wait in vain to the next answer of the database.
+type silence struct {
+	began chan struct{} // for the relay that ends it
 
-func (s *silence) begin() {
-	s.lasts.Store(true)
+	mu      sync.Mutex
+	lasts   bool
+	void    map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
+	recent  int
+	beganAt time.Time
+}
+
+func newSilence() *silence { return &silence{began: make(chan struct{}, 1), void: map[string]*row{}} }
+
+func (s *silence) begin(undeleted []*row) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.beganAt) > recentFor {
+		s.recent = 0
+	}
+	s.lasts, s.beganAt, s.recent = true, time.Now(), min(s.recent+1, maxRecent)
+	for _, r := range undeleted {
+		s.void[r.token] = r
+	}
 	signal(s.began)
+}
+
+// end notes that the database has deleted some of the void rows.
+func (s *silence) end(deleted []*row) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lasts = false
+	for _, r := range deleted {
+		delete(s.void, r.token)
+	}
+}
+
+func (s *silence) isVoid(r *row) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.void[r.token] != nil
+}
+
+func (s *silence) voidRows() []*row {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.void))
+}
+
+// patience returns how long a call that does not insist waits for an answer, which is not at all during a silence.
+func (s *silence) patience(mayBeInOwnWay bool) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.lasts:
+		return 0
+	case mayBeInOwnWay && time.Since(s.beganAt) <= recentFor:
+		return voidPatience >> (2 * s.recent)
+	}
+	return voidPatience
 }
 
 // Void implements relays.Table. It reads before it deletes, so it takes no lock for a group without rows, and waits for
 // no open transaction.
 func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, _ error) {
-	if t.silence.lasts.Load() && !insists {
+	toRead, toDelete := voidPatience, voidPatience
+	if !insists {
+		pool := t.db.Stats()
+		toRead = t.silence.patience(pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections)
+		toDelete = t.silence.patience(t.dialect == SQLite)
+	}
+	if toRead == 0 {
 		return nil, errSilent
 	}
 	for {
-		rows, err := t.readPromptly(ctx, l, insists)
-		if err != nil || len(rows) == 0 {
-			return keys, err
+		rows, err := promptly(ctx, toRead, func(ctx context.Context) ([]*row, error) { return t.readLine(ctx, l, math.MaxInt64) })
+		if err == nil && len(rows) > 0 {
+			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) { return t.remove(ctx, rows) })
 		}
-		if _, err := promptly(ctx, t.silence, voidPatience, func(ctx context.Context) (int64, error) { return t.remove(ctx, rows) }); err != nil {
+		switch {
+		case errors.Is(err, errSilent):
+			t.silence.begin(rows)
+		case err != nil && errors.Is(err, errClosed()):
+			return keys, relays.ErrClosed
+		case err != nil:
 			return keys, err
 		}
 		for _, r := range rows {
 			request, _ := r.storedRequest() // a damaged row is no item under any key
 			keys = append(keys, r.key(request))
 		}
-		if len(rows) < pageRows {
-			return keys, nil
+		if err != nil || len(rows) < pageRows {
+			return keys, err
 		}
 	}
 }
 
-func (t *table) readPromptly(ctx context.Context, l line, insists bool) ([]*row, error) {
-	pool := t.db.Stats()
-	isStarved := !insists && pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections
-	limit, starved := voidPatience, t.silence.starved.Load()
-	if isStarved {
-		limit >>= 2 * starved
-	}
-	rows, err := promptly(ctx, t.silence, limit, func(ctx context.Context) ([]*row, error) { return t.readLine(ctx, l, math.MaxInt64) })
-	if isStarved && errors.Is(err, errSilent) {
-		t.silence.starved.Store(min(starved+1, maxStarved))
-	} else if err == nil {
-		t.silence.starved.Store(max(starved-1, 0))
-	}
-	return rows, err
-}
-
-// promptly returns the answer of the database, or begins a silence. It does not rely on the driver to obey its context.
-func promptly[T any](ctx context.Context, s *silence, limit time.Duration, ask func(context.Context) (T, error)) (none T, _ error) {
+// promptly returns the answer of the database, or errSilent. It does not rely on the driver to obey its context.
+func promptly[T any](ctx context.Context, limit time.Duration, ask func(context.Context) (T, error)) (none T, _ error) {
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var answer T
@@ -96,7 +149,6 @@ func promptly[T any](ctx context.Context, s *silence, limit time.Duration, ask f
 	case <-ctx.Done():
 		return none, ctx.Err()
 	case <-time.After(limit):
-		s.begin()
 		return none, errSilent
 	}
 }
@@ -111,12 +163,17 @@ func (r *relay) endSilences(ctx context.Context) {
 		case <-s.began:
 		}
 		r.problems.noteSilence(true)
-		for noRow := []*row{{id: -1}}; ctx.Err() == nil; _ = sleep.For(ctx, defaultPoll) {
-			if _, err := r.table.remove(ctx, noRow); err == nil {
+		for {
+			rows := append(s.voidRows(), &row{id: -1}) // so that there is something to ask
+			if _, err := r.table.remove(ctx, rows); err == nil {
+				s.end(rows)
 				r.problems.noteSilence(false)
 				break
 			}
+			if sleep.For(ctx, defaultPoll) != nil {
+				signal(s.began) // for another relay
+				return
+			}
 		}
-		s.lasts.Store(false)
 	}
 }

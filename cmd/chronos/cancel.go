@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronos-go/chronos/chronosclient"
 	"github.com/chronos-go/chronos/internal/apijson"
 )
 
@@ -80,7 +82,7 @@ func (c *command) cancelAll(ctx context.Context, a *api, b *bulk, query url.Valu
 		result := selected.result()
 		result.Changed = changed
 		return c.printJSON(result)
-	case selected.matched.Count == 0:
+	case selected.matched.Count == 0 && changed == 0:
 		return c.say("%s", b.emptyText("no unfinished run"))
 	case n.Running.Count > 0:
 		err = c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(changed))
@@ -108,10 +110,13 @@ func cancelSummary(b batch, programStopped bool) []string {
 // cancelBatch cancels the runs that a query has selected, and returns how many have changed.
 func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, error) {
 	isWholeGroup := len(query) == 2 && query.Has("job") && query.Has("group")
-	if !isWholeGroup || b.matched.Count == 0 || a.note != "" {
+	if !isWholeGroup || a.note != "" {
 		return a.changeBatch(ctx, b, ":cancel")
 	}
-	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group"))
+	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group")) // even without runs: an outbox may have rows
+	if b.matched.Count == 0 && errors.Is(err, chronosclient.ErrNotFound) {
+		return 0, nil
+	}
 	return n, explainPartialChange(a.fromShared(err))
 }
 

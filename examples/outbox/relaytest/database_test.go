@@ -171,7 +171,7 @@ func TestRelayRestsAfterCostlyPolls(t *testing.T) {
 		p.watch(func(query string) error {
 			if strings.Contains(query, "UNION") && !strings.Contains(query, "held = 1") {
 				busy.Add(1)
-				time.Sleep(105 * time.Millisecond)
+				time.Sleep(110 * time.Millisecond)
 			}
 			return nil
 		})

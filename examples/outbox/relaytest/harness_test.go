@@ -75,8 +75,7 @@ type service struct {
 	// before is called before each statement of the relays, and can fail it.
 	before     atomic.Pointer[func(query string) error]
 	statements atomic.Int64
-	// afterBodies is called when a relay has read the bodies of some rows.
-	afterBodies atomic.Pointer[func()]
+	awaited    atomic.Pointer[awaitedQuery]
 }
 
 func newService(t *testing.T, d database, table string) *service {
@@ -184,11 +183,19 @@ func (c watchedConn) Prepare(query string) (driver.Stmt, error) {
 		}
 	}
 	stmt, err := c.Conn.Prepare(query)
-	if after := c.p.afterBodies.Load(); after != nil && err == nil && strings.Contains(query, "payload, written_at") {
-		return watchedStmt{stmt, *after}, nil
+	if a := c.p.awaited.Load(); a != nil && err == nil && strings.Contains(query, a.text) && c.p.awaited.CompareAndSwap(a, nil) {
+		return watchedStmt{stmt, a.after}, nil
 	}
 	return stmt, err
 }
+
+type awaitedQuery struct {
+	text  string
+	after func()
+}
+
+// after has fn called when the next query with a text has been answered.
+func (p *service) after(text string, fn func()) { p.awaited.Store(&awaitedQuery{text, fn}) }
 
 type watchedStmt struct {
 	driver.Stmt
@@ -207,12 +214,10 @@ func (s watchedStmt) Close() error {
 // stallNextRead has the next relay that reads rows keep them, from when hasRead is closed until goOn is called.
 func (p *service) stallNextRead() (hasRead <-chan struct{}, goOn func()) {
 	read, resume := make(chan struct{}), make(chan struct{})
-	p.afterBodies.Store(new(func() {
-		if p.afterBodies.Swap(nil) != nil {
-			close(read)
-			<-resume
-		}
-	}))
+	p.after("payload, written_at", func() {
+		close(read)
+		<-resume
+	})
 	return read, func() { close(resume) }
 }
 

@@ -261,6 +261,26 @@ func TestTimersOfACluster(t *testing.T) {
 			p.want("reminders after "+name, len(c.Starts()), 0)
 		}
 
+		// The first leader does not last.
+		remindIn(time.Minute)
+		c.CloseAll()
+		time.Sleep(2 * time.Minute)
+		p.fill("rows", 6)
+		p.commitRequests("mail", chronos.TriggerRequest{Group: "a", Replace: true, At: time.Now().Add(24 * time.Hour)})
+		c.Open(names...)
+		for _, node := range names {
+			c.Run(node, "h")
+		}
+		relayOn(names...)
+		time.Sleep(2 * time.Second)
+		first := c.Leader()
+		c.Close(first)
+		c.Open(first)
+		c.Run(first, "h")
+		relayOn(first)
+		time.Sleep(time.Minute)
+		p.want("reminders after a change of the leader", len(c.Starts()), 0)
+
 		// A node joins, and takes over, while rows wait.
 		p.fill("rows", 100)
 		joiner := c.Follower()

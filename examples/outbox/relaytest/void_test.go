@@ -174,8 +174,35 @@ func TestCallsAfterTheRelayHasStopped(t *testing.T) {
 		p.commit("mail", "a1")
 		voidingCalls["Erase"](p, p.s)
 		p.want("rows", p.backlog().Rows, 0)
+
+		p.db.SetMaxOpenConns(1)
+		p.commit("mail", "a2")
+		tx := p.begin()
+		_, err := p.s.Erase(p.Context(), "a")
+		rig.WantError(t, err, chronos.ErrUncertain)
+		p.must(tx.Rollback())
+		voidingCalls["Erase"](p, p.s)
+		p.want("rows after a repeat", p.backlog().Rows, 0)
+
 		p.must(p.db.Close())
 		voidingCalls["Erase"](p, p.s)
+	})
+}
+
+func TestCallsWaitForARelayThatIsAboutToCome(t *testing.T) {
+	afterOutage(t, func(*restart) {}, func(r *restart) {
+		r.commit("mail", "a1")
+		time.AfterFunc(900*time.Millisecond, func() {
+			r.watch(failPolls)
+			r.relay()
+		})
+		voidingCalls["Erase"](r.service, r.s)
+		r.want("rows", r.backlog().Rows, 0)
+
+		r.again(time.Minute)
+		for _, want := range []time.Duration{time.Second, 0} {
+			r.want("without a relay, a call takes", timeOf(func() { voidingCalls["Erase"](r.service, r.s) }), want)
+		}
 	})
 }
 
@@ -186,22 +213,18 @@ func TestCallsEndAChainOfRows(t *testing.T) {
 			hasLooked := make(chan struct{})
 			r.MustHandle(func(context.Context, chronos.Execution) error {
 				<-hasLooked
+				p.commit("mail", "a2")
 				return nil
 			})
 			p.commit("mail", "a1")
 			p.relay()
 			r.Start()
 			time.Sleep(50 * time.Millisecond)
-			p.watch(func(query string) error {
-				if strings.Contains(query, "item_group = ?") && p.statements.Swap(0) == 1 { // the second look of the call
-					p.commit("mail", "a2")
-					close(hasLooked)
-					p.before.Store(nil)
-				}
-				return nil
+			p.after("item_group = ?", func() {
+				close(hasLooked)
+				time.Sleep(time.Millisecond)
 			})
 			voidingCalls[name](p, p.s)
-			p.want(name+" looks twice", p.before.Load() == nil, true)
 			time.Sleep(time.Second)
 			p.want(name+": calls", len(r.Calls()), 1)
 		})
@@ -225,7 +248,7 @@ func TestCallsInsideATransaction(t *testing.T) {
 		p.want("Erase takes", timeOf(func() { _, err = p.s.Erase(p.Context(), "a") }), time.Second)
 		p.want("its error", errors.Is(err, chronos.ErrUncertain) && strings.Contains(fmt.Sprint(err), "repeat the call"), true)
 		p.must(tx.Rollback())
-		time.Sleep(time.Second)
+		time.Sleep(11 * time.Second)
 
 		tx = p.begin()
 		p.want("a thousand calls take", timeOf(func() {
@@ -248,11 +271,39 @@ func TestCallsInsideATransaction(t *testing.T) {
 				synctest.Wait()
 			}
 		}) < 2*time.Second, true)
-		time.Sleep(time.Second)
-		p.commit("mail", "a-void")
+		time.Sleep(11 * time.Second)
+		tx = p.begin() // of another request
+		p.write(tx, "mail", "a-void")
+		time.AfterFunc(500*time.Millisecond, func() { p.must(tx.Commit()) })
 		voidingCalls["CancelGroup"](p, p.s)
 		time.Sleep(time.Second)
 		p.want("afterwards", p.states("mail"), "a-after:canceled a1:canceled")
+	})
+}
+
+// With WAL, a call inside a transaction can read the rows, but not delete them.
+func TestCallsThatHoldTheLockOfSQLite(t *testing.T) {
+	onNode(t, func(p *service, _ *rig.Node) {
+		p.poll = time.Hour
+		p.box = p.watchedBox()
+		p.run(p.box, p.s)
+		var took []time.Duration
+		for range 3 {
+			synctest.Wait()
+			committed := make(chan struct{})
+			p.watch(func(query string) error {
+				if strings.HasPrefix(query, "DELETE") {
+					<-committed
+				}
+				return nil
+			})
+			p.commit("mail", "a1")
+			took = append(took, timeOf(func() { voidingCalls["CancelGroup"](p, p.s) }))
+			time.Sleep(200 * time.Millisecond)
+			close(committed)
+			time.Sleep(time.Second)
+		}
+		p.want("times, items and rows", []any{took, p.notes("mail"), p.backlog().Rows}, "[[1s 250ms 62.5ms]  0]")
 	})
 }
 
@@ -372,6 +423,23 @@ func TestCancelOfAJobThatComesLater(t *testing.T) {
 		p.relay()
 		p.awaitRows(0, 0)
 		p.want("items", p.states("later"), "a2:pending")
+	})
+}
+
+func TestCancelThatLetsItsJobRemoveItself(t *testing.T) {
+	onNode(t, func(p *service, r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		p.put(chronos.Job{ID: "once", Schedule: chronos.At(time.Now().Add(time.Second)), RemoveAfter: true})
+		r.MustTrigger("once", chronos.TriggerRequest{Group: "a", At: time.Now().Add(time.Hour)})
+		p.relay()
+		r.Start()
+		for range 2 {
+			time.Sleep(5 * time.Second)
+			p.commitCancel("once", "a")
+		}
+		time.Sleep(time.Second)
+		_, err := p.s.Get(p.Context(), "once")
+		p.want("the job is gone, and rows", []any{errors.Is(err, chronos.ErrNotFound), p.backlog().Rows}, "[true 0]")
 	})
 }
 

@@ -4,6 +4,7 @@ package relays
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -18,6 +19,9 @@ type Table interface {
 	// database has answered.
 	Void(ctx context.Context, l Line, insists bool) (keys []string, _ error)
 }
+
+// ErrClosed means that the program has closed the database of a table.
+var ErrClosed = errors.New("outbox: the database is closed")
 
 // A Line is the rows of one group of one job. Without a job, it stands for those of the group in all jobs.
 type Line struct{ Job, Group string }
@@ -38,6 +42,7 @@ type Set struct {
 	// tables counts their relays. A table outlasts its last one, which often stops at the signal, while handlers and
 	// requests still cancel and erase.
 	tables   map[Table]int
+	openedAt time.Time
 	runBegan time.Time     // zero before the first Run
 	changed  chan struct{} // is closed and replaced when a relay or a Run begins
 	readings map[*Reading]bool
@@ -67,6 +72,13 @@ func (s *Set) Add(r *Relay) (remove func()) {
 		delete(s.running, r)
 		s.tables[r.Table]--
 	}
+}
+
+// HasTables reports whether a relay has run.
+func (s *Set) HasTables() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.tables) > 0
 }
 
 // announce wakes those who wait for a change. The caller holds s.mu.

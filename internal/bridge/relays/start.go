@@ -14,11 +14,43 @@ import (
 const (
 	// longestHold is how long timers wait for rows.
 	longestHold = 30 * time.Second
-	// relayPatience is how long after the beginning of Run an expected relay may come.
+	// relayPatience is how long after New, and after the beginning of Run, an expected relay may come.
 	relayPatience = time.Second
 	// forgetAfter is how long a Run lasts before the relays that have not come count as gone from the program.
 	forgetAfter = time.Minute
 )
+
+// NoteOpen notes that the scheduler is open, so that the program can start its relays.
+func (s *Set) NoteOpen() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.openedAt = time.Now()
+}
+
+// awaitTables lets the first calls and attempts of a program wait for the relays that are about to come.
+func (s *Set) awaitTables(ctx context.Context) {
+	for {
+		s.mu.Lock()
+		left := relayPatience - min(time.Since(s.openedAt), time.Since(s.runBegan))
+		tables, changed := len(s.tables), s.changed
+		s.mu.Unlock()
+		if left <= 0 || tables >= s.expected() {
+			return
+		}
+		select {
+		case <-changed:
+		case <-time.After(left):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// expected returns for how many tables the program runs relays.
+func (s *Set) expected() (tables int) {
+	s.notes().Edit(func(n *duties.Notes) { tables = n.Outboxes })
+	return tables
+}
 
 // BeginRun notes that Run lasts until end is called.
 func (s *Set) BeginRun() (end func()) {
@@ -36,8 +68,7 @@ func (s *Set) BeginRun() (end func()) {
 
 // Hold returns the function that waits until timers may go on after an outage, or nil if they need not wait.
 func (s *Set) Hold() func(context.Context) {
-	var expected int
-	s.notes().Edit(func(n *duties.Notes) { expected = n.Outboxes })
+	expected := s.expected()
 	if expected == 0 {
 		return nil
 	}

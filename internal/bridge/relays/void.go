@@ -126,12 +126,13 @@ func (s *Set) endVoid(lines []Line) {
 type Voided struct {
 	HasTables bool
 	Keys      []string // of the deleted rows; some may be items already
-	// Unanswered is why a table that has a relay may still have rows of the line.
+	// Unanswered is why a table may still have rows of the line.
 	Unanswered error
 }
 
 // Void deletes the committed rows of a line in all tables. It fails only if ctx ends.
 func (s *Set) Void(ctx context.Context, l Line, insists bool) (out Voided, err error) {
+	s.awaitTables(ctx)
 	s.mu.Lock()
 	tables := slices.Collect(maps.Keys(s.tables))
 	s.mu.Unlock()
@@ -147,10 +148,10 @@ func (s *Set) Void(ctx context.Context, l Line, insists bool) (out Voided, err e
 				s.mu.Lock()
 				defer s.mu.Unlock()
 				out.Keys = append(out.Keys, keys...)
-				if s.tables[t] > 0 {
-					out.Unanswered = errors.Join(out.Unanswered, err)
-				} else if err != nil && ctx.Err() == nil { // the program may have closed its database
+				if s.tables[t] == 0 && errors.Is(err, ErrClosed) { // the program is done with this outbox
 					delete(s.tables, t)
+				} else {
+					out.Unanswered = errors.Join(out.Unanswered, err)
 				}
 			})
 		}

@@ -33,7 +33,12 @@ func (e *entry) raiseFence(c *command.Fence) (*command.Result, error) {
 }
 
 // keepReceipt stores a receipt as a bare key without an execution. It names no group, so an erasure need not remove it.
-func (e *entry) keepReceipt(job *jobState, c *command.Receipt) (*command.Result, error) {
+// A deleted job takes it, too, because the row's own cancels may have let the job remove itself.
+func (e *entry) keepReceipt(c *command.Receipt) (*command.Result, error) {
+	job, err := e.loadJob(c.Job)
+	if err != nil || job.record == nil {
+		return notFound("job", c.Job), err
+	}
 	if c.Key == "" {
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the receipt has no key"}, nil
 	}
