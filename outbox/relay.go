@@ -43,10 +43,10 @@ func (b *Outbox) Run(ctx context.Context, s *chronos.Scheduler) error {
 	if !r.hasEnded(ctx) {
 		r.run(ctx)
 	}
-	if ctx.Err() != nil {
-		return nil
+	if ctx.Err() == nil {
+		return chronos.ErrClosed
 	}
-	return chronos.ErrClosed
+	return nil
 }
 
 // A relay is one call of Run. It has two lanes, for the fresh rows and for the held ones, so that the fresh ones never

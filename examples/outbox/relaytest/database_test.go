@@ -17,14 +17,11 @@ import (
 
 type traceKey struct{}
 
-func init() {
+func caller(p *service) {
 	tracing.SetReader(func(ctx context.Context) tracing.Context {
 		trace, _ := ctx.Value(traceKey{}).(tracing.Context)
 		return trace
 	})
-}
-
-func caller(p *service) {
 	got := make(chan string, 2)
 	calledAt := time.Date(2020, 1, 2, 3, 4, 5, 6, time.UTC)
 	var err error
