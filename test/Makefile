@@ -211,7 +211,7 @@ TRANSACTIONS ?= 10000
 OUTBOX = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C ../examples/outbox ./campaign -tags campaign -count=1 -timeout 2h -v -parallel 3
 
 .PHONY: outbox outbox-ci outbox-mysql
-outbox: # TRANSACTIONS on each of SQLite, PostgreSQL and MariaDB, while relays are killed and the database restarts
+outbox: # TRANSACTIONS on each of SQLite, PostgreSQL and MariaDB, while groups are canceled and erased, relays are killed and the database restarts
 	$(OUTBOX) -transactions $(TRANSACTIONS)
 outbox-ci: # each kind of fault once
 	$(OUTBOX) -transactions 600

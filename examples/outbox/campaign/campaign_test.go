@@ -2,7 +2,8 @@
 
 // Package campaign breaks an outbox under load, on SQLite, PostgreSQL and MySQL. Eight writers commit and roll back,
 // while the three nodes of a cluster, which all relay, are killed, and the database is restarted. In the end, no row is
-// lost, doubled or out of order. Run it with "make outbox".
+// lost, doubled or out of order. Meanwhile the work of some groups is canceled or erased, which must end their earlier
+// rows and spare the later ones. Run it with "make outbox".
 package campaign
 
 import (
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,6 +41,7 @@ func TestOutboxUnderFaults(t *testing.T) {
 			t.Parallel()
 			db := startDatabase(t, dialect)
 			c := &campaign{T: t, chance: testseed.Rand(t), db: db, writers: newWriters(t, db), cluster: startCluster(t, db.address)}
+			t.Cleanup(c.stories.Wait)
 			for _, f := range planFaults(c.chance, *transactionCount/roundSize) {
 				c.playRound(f)
 			}
@@ -54,20 +57,25 @@ type campaign struct {
 	writers *writers
 	cluster *cluster
 
+	stories     sync.WaitGroup
+	lastStories [nodeCount]chan struct{} // closed when the newest story of a node has ended
+
 	transactions []*transaction
+	removals     []*removal
 	mostHeld     int // rows at a time
 }
 
 // playRound lets a fault strike in the middle of some transactions, and repairs it.
 func (c *campaign) playRound(f fault) {
-	round := planTransactions(c.chance, len(c.transactions), roundSize)
+	size := roundSize - c.startStories()
+	round := planTransactions(c.chance, len(c.transactions), size)
 	c.transactions = append(c.transactions, round...)
 	ended := c.writers.start(round)
-	before := roundSize/3 + c.chance.IntN(roundSize/3) // by then, the relays are at work
+	before := size/3 + c.chance.IntN(size/3) // by then, the relays are at work
 	c.awaitEnds(ended, before)
 	f.strike(c)
 	c.cluster.startMissing()
-	c.awaitEnds(ended, roundSize-before)
+	c.awaitEnds(ended, size-before)
 	for _, tx := range round {
 		if tx.err != nil && (!f.hitsDatabase || c.db.server == nil) {
 			c.Errorf("transaction %d has failed in a round of %q: %v", tx.id, f.name, tx.err)
@@ -105,10 +113,20 @@ func (c *campaign) awaitBacklog(what string, isReached func(outbox.Backlog) bool
 	}
 }
 
-// check waits until all work is done, and judges it.
-func (c *campaign) check() {
+// finish waits until all work is done.
+func (c *campaign) finish() history {
+	c.stories.Wait()
 	c.awaitEmptyOutbox()
-	h := history{transactions: c.transactions, committed: c.db.committed(), items: c.cluster.finishedItems(), calls: c.cluster.handlerCalls()}
+	return history{transactions: c.transactions, committed: c.db.committed(), removals: c.removals, items: c.cluster.finishedItems(), calls: c.cluster.handlerCalls()}
+}
+
+// check judges the campaign. On a busy machine, few calls are binding, so it may first play further stories.
+func (c *campaign) check() {
+	h := c.finish()
+	for extra := 0; extra < 5 && !provesEnough(h.effects()); extra++ {
+		c.startStories()
+		h = c.finish()
+	}
 	for claim, cases := range h.violations() {
 		c.Errorf("%s: %d cases, such as %q", claim, len(cases), cases[:min(len(cases), 3)])
 	}
@@ -117,6 +135,14 @@ func (c *campaign) check() {
 		len(h.transactions), len(h.committed), n.rolledBack, n.broken, n.unanswered, n.unansweredInEffect, n.overtaken)
 	c.Logf("%d nodes killed, %d restarts of the database, at most %d rows held; %d items, %d handler calls",
 		c.cluster.kills, c.db.restarts, c.mostHeld, len(h.items), len(h.calls))
+	effects := h.effects()
+	for _, w := range ways {
+		c.Logf("%s has made %d rows void, stopped %d items, and had %d later rows to spare", w, effects[w].void, effects[w].stopped, effects[w].later)
+	}
+	c.Logf("%d calls: %d repeated, %d not binding because the database may not have answered", len(h.removals), n.repeated, n.notBinding)
+	if !provesEnough(effects) {
+		c.Error("a way of taking work back has missed a kind of row, so the campaign proves too little")
+	}
 	if len(h.items) == 0 || n.rolledBack == 0 || (n.overtaken == 0 && c.db.server != nil) { // SQLite has one writer at a time
 		c.Error("the campaign has missed a kind of transaction, so it proves too little")
 	}

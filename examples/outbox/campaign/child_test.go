@@ -3,7 +3,6 @@
 package campaign
 
 import (
-	"bufio"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -68,7 +67,7 @@ func (t task) writeWithoutCommit(ctx context.Context) error {
 
 func (t task) runNode(ctx context.Context) error {
 	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
-	_, box, err := t.Address.open(ctx)
+	db, box, err := t.Address.open(ctx)
 	if err != nil {
 		return err
 	}
@@ -82,7 +81,7 @@ func (t task) runNode(ctx context.Context) error {
 	ended := make(chan error)
 	go func() { ended <- fmt.Errorf("the scheduler has ended: %v", runJobs(ctx, s)) }()
 	go func() { ended <- fmt.Errorf("the relay has ended: %v", box.Run(ctx, s)) }()
-	go func() { ended <- answer(ctx, s) }()
+	go func() { ended <- answer(ctx, s, db) }()
 	return <-ended
 }
 
@@ -117,7 +116,7 @@ func (t task) defineJobs(s *chronos.Scheduler) error {
 	}
 	for _, job := range jobs {
 		chronos.Define(s, chronos.Job{ID: job, Parallel: 20, Retry: chronos.Retry{MaxAttempts: 100}}, func(_ context.Context, x chronos.Execution, name string) error {
-			_, err := fmt.Fprintf(calls, "\n%s %s %s", x.ID, name, endOfCall)
+			_, err := fmt.Fprintf(calls, "\n%s %s %d %d %s", x.ID, name, x.FencingToken, x.CreatedAt.UnixNano(), endOfCall)
 			return err
 		})
 	}
@@ -126,32 +125,6 @@ func (t task) defineJobs(s *chronos.Scheduler) error {
 
 func appendTo(file string) (*os.File, error) {
 	return os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-}
-
-// answer says that the node is ready, and then reports its items for each line of its input.
-func answer(ctx context.Context, s *chronos.Scheduler) error {
-	err := say("ready")
-	for orders := bufio.NewScanner(os.Stdin); err == nil && orders.Scan(); {
-		err = report(ctx, s)
-	}
-	return err
-}
-
-func report(ctx context.Context, s *chronos.Scheduler) error {
-	for s.Sync(ctx) != nil { // the cluster may be electing its leader
-		time.Sleep(50 * time.Millisecond)
-	}
-	var items []item
-	for x, err := range s.Executions(ctx, chronos.Query{}) {
-		if err == nil && !x.Final() {
-			x, err = s.Wait(ctx, x.ID)
-		}
-		if err != nil {
-			return err
-		}
-		items = append(items, item{ID: x.ID, Job: x.Job, Group: x.Group, Note: x.Note, Status: x.Status})
-	}
-	return say(items)
 }
 
 func say(value any) error { return json.NewEncoder(os.Stdout).Encode(value) }

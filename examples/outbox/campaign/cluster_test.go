@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/testport"
@@ -20,7 +22,7 @@ type cluster struct {
 	t     *testing.T
 	task  task // of every node, but for its name
 	log   *os.File
-	nodes [nodeCount]*process // nil while it is down
+	nodes [nodeCount]atomic.Pointer[process] // nil until it is ready
 	kills int
 }
 
@@ -44,38 +46,46 @@ func startCluster(t *testing.T, database address) *cluster {
 
 // startMissing starts the nodes that are down, and waits until they relay.
 func (c *cluster) startMissing() {
-	var started []*process
-	for i, p := range c.nodes {
-		if p == nil {
+	started := map[int]*process{}
+	for i := range c.nodes {
+		if c.nodes[i].Load() == nil {
 			task := c.task
 			task.Node = task.Peers[i].Node
-			c.nodes[i] = startProcess(c.t, task, c.log)
-			started = append(started, c.nodes[i])
+			started[i] = startProcess(c.t, task, c.log)
 		}
 	}
-	for _, p := range started { // only now, because a node waits for a majority
+	for i, p := range started { // only now, because a node waits for a majority
 		p.awaitReady()
+		c.nodes[i].Store(p)
 	}
+}
+
+// awaitNode waits until a node is ready. It returns nil if the test ends first.
+func (c *cluster) awaitNode(i int) *process {
+	for ; c.t.Context().Err() == nil; time.Sleep(20 * time.Millisecond) {
+		if p := c.nodes[i].Load(); p != nil {
+			return p
+		}
+	}
+	return nil
 }
 
 // kill kills some nodes at the same moment.
 func (c *cluster) kill(nodes []int) {
 	for _, i := range nodes {
-		c.nodes[i].signal()
+		c.nodes[i].Load().signal()
 	}
 	for _, i := range nodes {
-		c.nodes[i].kill()
-		c.nodes[i] = nil
+		c.nodes[i].Swap(nil).kill()
 		c.kills++
 	}
 }
 
-// finishedItems waits until no item is unfinished, and returns all that the scheduler has.
-func (c *cluster) finishedItems() (items []item) {
-	_, err := fmt.Fprintln(c.nodes[0].orders, "report")
+// finishedItems waits until only delayed items are unfinished, and returns all that the scheduler has.
+func (c *cluster) finishedItems() []item {
+	out, err := c.nodes[0].Load().carryOut(order{})
 	must(c.t, err)
-	c.nodes[0].await(&items)
-	return items
+	return out.Items
 }
 
 // handlerCalls returns the calls on all nodes, in their order.
@@ -84,8 +94,9 @@ func (c *cluster) handlerCalls() (calls []call) {
 	must(c.t, err)
 	for line := range strings.Lines(string(text)) {
 		// A kill can cut a write that crosses a page of the file. That call is repeated.
-		if fields := strings.Fields(line); len(fields) == 3 && fields[2] == endOfCall {
-			calls = append(calls, call{item: fields[0], payload: fields[1]})
+		var one call
+		if _, err := fmt.Sscanf(line, "%s %s %d %d "+endOfCall, &one.item, &one.payload, &one.token, &one.created); err == nil {
+			calls = append(calls, one)
 		}
 	}
 	return calls

@@ -6,7 +6,9 @@ import (
 	"context"
 	"database/sql"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -15,6 +17,9 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/testdb"
 	"github.com/chronos-go/chronos/outbox"
 )
+
+// idleConnections is enough for the writers, the stories and the test itself.
+const idleConnections = writerCount + nodeCount + 1
 
 // address is what a process needs to open the outbox.
 type address struct {
@@ -27,7 +32,7 @@ func (a address) open(ctx context.Context) (*sql.DB, *outbox.Outbox, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	db.SetMaxIdleConns(writerCount + 1)
+	db.SetMaxIdleConns(idleConnections)
 	box, err := outbox.New(ctx, db, outbox.Options{Dialect: a.Dialect})
 	if err != nil {
 		db.Close()
@@ -38,15 +43,17 @@ func (a address) open(ctx context.Context) (*sql.DB, *outbox.Outbox, error) {
 // database has the outbox, and the program's own table, in which each transaction writes its ID.
 type database struct {
 	*sql.DB
-	t        *testing.T
-	address  address
-	box      *outbox.Outbox
-	server   *testdb.Server // nil for SQLite
-	restarts int
+	t         *testing.T
+	address   address
+	box       *outbox.Outbox
+	server    *testdb.Server // nil for SQLite
+	restarts  int
+	wellSince atomic.Pointer[time.Time] // nil during a fault
 }
 
 func startDatabase(t *testing.T, dialect outbox.Dialect) *database {
 	db := &database{t: t}
+	db.wellSince.Store(&time.Time{})
 	switch dialect {
 	case outbox.SQLite:
 		file := filepath.Join(t.TempDir(), "program.db")
@@ -69,6 +76,7 @@ func startDatabase(t *testing.T, dialect outbox.Dialect) *database {
 }
 
 func (db *database) crash() {
+	db.wellSince.Store(nil)
 	if db.server == nil {
 		db.killWriter()
 		return
@@ -77,6 +85,7 @@ func (db *database) crash() {
 }
 
 func (db *database) stop() {
+	db.wellSince.Store(nil)
 	if db.server == nil {
 		db.killWriter()
 		return
@@ -97,11 +106,19 @@ func (db *database) restart() {
 	if db.server != nil {
 		db.server.Start()
 	}
+	db.wellSince.Store(new(time.Now()))
+}
+
+// isWellSince reports whether the database has had no fault from a time until now.
+func (db *database) isWellSince(t time.Time) bool {
+	since := db.wellSince.Load()
+	return since != nil && since.Before(t)
 }
 
 // committed returns the IDs of the transactions that are in effect, whatever their writers have heard.
 func (db *database) committed() map[int]bool {
 	db.SetMaxIdleConns(0) // some may lead to a server that is gone
+	db.SetMaxIdleConns(idleConnections)
 	rows, err := db.QueryContext(db.t.Context(), "SELECT id FROM committed")
 	must(db.t, err)
 	defer rows.Close()

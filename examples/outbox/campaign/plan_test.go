@@ -21,14 +21,16 @@ type transaction struct {
 	rollsBack  bool
 
 	// What has happened. The moments are readings of one counter, and 0 if the step has not succeeded.
-	began, wrote, committed int64
-	err                     error
+	began, wrote, committing, committed int64
+	err                                 error
 }
 
 type row struct {
 	name       string // the payload and the note of its item
 	job, group string
 	key        string
+	isDelayed  bool // its time never comes, so only a removal ends its item
+	cancels    bool // it is a cancel row, and has no item
 }
 
 // planTransactions returns transactions with the IDs from first on.
@@ -47,9 +49,11 @@ func planTransactions(chance *rand.Rand, first, count int) (plan []*transaction)
 	return plan
 }
 
+func (tx *transaction) nextName() string { return fmt.Sprintf("%d.%d", tx.id, len(tx.rows)) }
+
 // planRow returns the next row of a transaction.
 func planRow(chance *rand.Rand, tx *transaction) row {
-	r := row{name: fmt.Sprintf("%d.%d", tx.id, len(tx.rows)), job: jobs[chance.IntN(len(jobs))]}
+	r := row{name: tx.nextName(), job: jobs[chance.IntN(len(jobs))]}
 	switch chance.IntN(5) {
 	case 0: // no group
 	case 1, 2:

@@ -4,6 +4,7 @@ package campaign
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -34,15 +35,31 @@ func startProcess(t *testing.T, task task, log io.Writer) *process {
 	return &process{t: t, cmd: cmd, orders: orders, answers: json.NewDecoder(answers)}
 }
 
-func (p *process) awaitReady() { p.await(new(string)) }
-
-// await reads the next value that the process says.
-func (p *process) await(value any) {
-	giveUp := time.AfterFunc(patience, p.signal)
-	defer giveUp.Stop()
-	if err := p.answers.Decode(value); err != nil {
+func (p *process) awaitReady() {
+	if err := p.read(new(string)); err != nil {
 		p.t.Fatalf("a process has ended, or was killed because it did not answer: %v", err)
 	}
+}
+
+// carryOut gives a node an order, and waits for the outcome. Only one goroutine at a time may call it.
+func (p *process) carryOut(o order) (out outcome, err error) {
+	if err = json.NewEncoder(p.orders).Encode(o); err == nil {
+		err = p.read(&out)
+	}
+	if err == nil && out.Error != "" {
+		err = errors.New(out.Error)
+	}
+	return out, err
+}
+
+// read reads the next value that the process says.
+func (p *process) read(value any) error {
+	giveUp := time.AfterFunc(patience, p.signal)
+	err := p.answers.Decode(value)
+	if !giveUp.Stop() {
+		p.t.Errorf("a process was killed because it did not answer for %v", patience)
+	}
+	return err
 }
 
 // signal sends SIGKILL.

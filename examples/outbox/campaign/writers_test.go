@@ -65,8 +65,7 @@ func (w *writers) transact(plan *transaction) error {
 		return err
 	}
 	for _, r := range plan.rows {
-		req := chronos.TriggerRequest{Group: r.group, Key: r.key, Note: r.name}
-		if err := outbox.For[string](w.db.box, r.job).Trigger(w.ctx, tx, r.name, req); err != nil {
+		if err := w.write(tx, r); err != nil {
 			return err
 		}
 	}
@@ -77,11 +76,24 @@ func (w *writers) transact(plan *transaction) error {
 	if plan.rollsBack {
 		return tx.Rollback()
 	}
+	plan.committing = w.clock.Add(1)
 	if err := tx.Commit(); err != nil {
 		return err
 	}
 	plan.committed = w.clock.Add(1)
 	return nil
+}
+
+func (w *writers) write(tx *sql.Tx, r row) error {
+	job := outbox.For[string](w.db.box, r.job)
+	if r.cancels {
+		return job.Cancel(w.ctx, tx, r.group)
+	}
+	req := chronos.TriggerRequest{Group: r.group, Key: r.key, Note: r.name}
+	if r.isDelayed {
+		req.At = time.Now().AddDate(0, 1, 0)
+	}
+	return job.Trigger(w.ctx, tx, r.name, req)
 }
 
 // begin waits for a server that is down, so that an outage does not use up the transactions.
