@@ -40,7 +40,7 @@ func MySQLServer(t *testing.T) *Server {
 // flag that names all settings.
 func (s *Server) startMySQL(server, admin, ownSettings string, install func(settings string)) {
 	s.t.Helper()
-	host, port := loopback(s.t)
+	host, port := s.loopback()
 	password := rand.Text()
 	// A server that starts deletes the temporary tables that it finds, so servers cannot share /tmp.
 	text := fmt.Sprintf(commonSettings, filepath.Join(s.dir, "data"), s.dir, filepath.Join(s.dir, "socket"), host, port)

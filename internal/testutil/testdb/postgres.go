@@ -24,11 +24,11 @@ func PostgresServer(t *testing.T) *Server {
 		t.Fatal(err)
 	}
 	bin := filepath.Dir(initdb)
-	host, port := loopback(t)
 	password := rand.Text()
 
 	// SIGKILL would reach only the first of the server's processes. SIGQUIT ends them all, without a checkpoint.
 	s := newServer(t, syscall.SIGINT, syscall.SIGQUIT)
+	host, port := s.loopback()
 	data := filepath.Join(s.dir, "data")
 	passwordFile := s.write("password", password)
 	s.install(initdb, "-D", data, "-U", "chronos", "--auth=scram-sha-256", "--pwfile", passwordFile, "--encoding=UTF8", "--locale=C", "--no-sync")

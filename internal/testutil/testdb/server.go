@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,6 +25,7 @@ type Server struct {
 	dir         string
 	account     *syscall.SysProcAttr
 	command     []string
+	addr        string   // of its port, if it has one
 	ready       []string // succeeds when the server takes connections
 	stop, crash syscall.Signal
 
@@ -59,7 +61,7 @@ func (s *Server) Start() {
 		close(ended)
 	}()
 	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		out, err := s.prepare(s.t.Context(), s.ready).CombinedOutput()
+		out, err := s.askIfReady()
 		if err == nil {
 			return
 		}
@@ -75,6 +77,18 @@ func (s *Server) Start() {
 			s.t.Fatalf("%s is not ready: %v, %s", server.Path, err, bytes.TrimSpace(out))
 		}
 	}
+}
+
+// askIfReady first tries the port, because the command would take much of the CPU from a server that is starting.
+func (s *Server) askIfReady() (out []byte, _ error) {
+	if s.addr != "" {
+		conn, err := new(net.Dialer).DialContext(s.t.Context(), "tcp", s.addr)
+		if err != nil {
+			return nil, err
+		}
+		_ = conn.Close()
+	}
+	return s.prepare(s.t.Context(), s.ready).CombinedOutput()
 }
 
 // Stop shuts the server down in order, without waiting for its clients.

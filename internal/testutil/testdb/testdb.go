@@ -54,12 +54,13 @@ func directory(t *testing.T) (string, *syscall.SysProcAttr) {
 	return dir, account
 }
 
-// loopback returns an address that stays reserved while a server is down.
-func loopback(t *testing.T) (host, port string) {
-	t.Helper()
-	host, port, err := net.SplitHostPort(testport.Addr(t))
+// loopback gives the server an address that stays reserved while it is down.
+func (s *Server) loopback() (host, port string) {
+	s.t.Helper()
+	s.addr = testport.Addr(s.t)
+	host, port, err := net.SplitHostPort(s.addr)
 	if err != nil {
-		t.Fatal(err)
+		s.t.Fatal(err)
 	}
 	return host, port
 }
