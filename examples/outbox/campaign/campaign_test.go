@@ -42,8 +42,13 @@ func TestOutboxUnderFaults(t *testing.T) {
 			db := startDatabase(t, dialect)
 			c := &campaign{T: t, chance: testseed.Rand(t), db: db, writers: newWriters(t, db), cluster: startCluster(t, db.address)}
 			t.Cleanup(c.stories.Wait)
-			for _, f := range planFaults(c.chance, *transactionCount/roundSize) {
-				c.playRound(f)
+			plan := planFaults(c.chance, *transactionCount/roundSize)
+			for i, f := range plan {
+				size := roundSize
+				if i < len(plan)-1 { // stories reach into the next round
+					size -= c.startStories()
+				}
+				c.playRound(f, size)
 			}
 			c.check()
 		})
@@ -66,8 +71,7 @@ type campaign struct {
 }
 
 // playRound lets a fault strike in the middle of some transactions, and repairs it.
-func (c *campaign) playRound(f fault) {
-	size := roundSize - c.startStories()
+func (c *campaign) playRound(f fault, size int) {
 	round := planTransactions(c.chance, len(c.transactions), size)
 	c.transactions = append(c.transactions, round...)
 	ended := c.writers.start(round)

@@ -24,7 +24,7 @@ func startProcess(t *testing.T, task task, log io.Writer) *process {
 	text, err := json.Marshal(task)
 	must(t, err)
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), taskEnv+"="+string(text))
+	cmd.Env = append(os.Environ(), taskEnv+"="+string(text), "GOGC=400") // a child lives only for seconds, so collections are much of its work
 	cmd.Stderr = log
 	orders, err := cmd.StdinPipe()
 	must(t, err)
