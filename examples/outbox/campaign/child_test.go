@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/outbox"
 )
 
 // taskEnv tells a process that it is a child, and has its task.
@@ -67,6 +68,12 @@ func (t task) writeWithoutCommit(ctx context.Context) error {
 
 func (t task) runNode(ctx context.Context) error {
 	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	var err error
+	if t.Address.Dialect == outbox.PostgreSQL && t.Node != t.Peers[0].Node { // one is quick, so that calls also meet items
+		if t.Address, err = t.Address.withLag(); err != nil {
+			return err
+		}
+	}
 	db, box, err := t.Address.open(ctx)
 	if err != nil {
 		return err
