@@ -67,7 +67,7 @@ func (t task) writeWithoutCommit(ctx context.Context) error {
 }
 
 func (t task) runNode(ctx context.Context) error {
-	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	slog.SetDefault(slog.New(slog.NewTextHandler(io.MultiWriter(os.Stderr, silenceWatch{}), &slog.HandlerOptions{Level: slog.LevelWarn})))
 	var err error
 	if t.Address.Dialect == outbox.PostgreSQL && t.Node != t.Peers[0].Node { // one is quick, so that calls also meet items
 		if t.Address, err = t.Address.withLag(); err != nil {

@@ -3,11 +3,13 @@
 package campaign
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -22,11 +24,24 @@ type order struct {
 
 // An outcome is a node's answer to an order.
 type outcome struct {
-	Error    string
-	Took     time.Duration
-	Returned time.Time // by the machine's clock, which all nodes share
-	Erased   int       // items
-	Items    []item    // that the group has right afterwards
+	Error        string
+	Took         time.Duration
+	Returned     time.Time // by the machine's clock, which all nodes share
+	AfterSilence bool      // the node has given up on the database at some time
+	Erased       int       // items
+	Items        []item    // that the group has right afterwards
+}
+
+var hadSilence atomic.Bool
+
+// silenceWatch reads the log of a node, and sets hadSilence.
+type silenceWatch struct{}
+
+func (silenceWatch) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("the database has not answered in time")) {
+		hadSilence.Store(true)
+	}
+	return len(line), nil
 }
 
 // answer says that the node is ready, and then carries out the orders of its input.
@@ -55,6 +70,7 @@ func (o order) carryOut(ctx context.Context, s *chronos.Scheduler, db *sql.DB) (
 	out.Returned = time.Now()
 	out.Took = out.Returned.Sub(began)
 	awaitLeader(ctx, s)
+	out.AfterSilence = hadSilence.Load()
 	if o.AwaitsIdle {
 		err = awaitIdle(db)
 	} else if err == nil {

@@ -177,8 +177,12 @@ func (c *campaign) askDatabase(node int, w way) witness {
 }
 
 // vouchesFor reports whether the database has answered a call that has just ended. If that has taken less than a second,
-// it cannot have given up. A pool may hand out connections to a dead server for another second.
+// it cannot have given up, except on SQLite, where a silence shortens the next waits. A pool may hand out connections to
+// a dead server for another second.
 func (w witness) vouchesFor(p *process, o outcome, db *database) bool {
+	if o.AfterSilence && db.server == nil {
+		return false
+	}
 	return w.process == p && o.Took < time.Second && db.isWellSince(w.asked.Add(-time.Second))
 }
 
