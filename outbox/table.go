@@ -88,7 +88,7 @@ func firstRows(version int, condition string) string {
 func (t *table) readPage(ctx context.Context, p page, args []any, queries ...string) (page, error) {
 	queries = append(queries, firstRows(cancelVersion, "held = 0"))
 	for i, query := range queries {
-		queries[i] = fmt.Sprintf("SELECT * FROM (%s) AS part%d", query, i)
+		queries[i] = fmt.Sprintf("SELECT id, token, version, job, item_group, payload_size, held, why FROM (%s) AS part%d", query, i)
 	}
 	var inOrder []*row
 	err := t.query(ctx, strings.Join(queries, " UNION ALL "), args, func(found *sql.Rows) error {

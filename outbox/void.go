@@ -22,9 +22,10 @@ const (
 	// voidPatience is how long such a call waits for one answer.
 	voidPatience = time.Second
 	// If each transaction of a program makes such a call, they must not take a second each. So where the caller may be in
-	// its own way, each silence within recentFor of the last quarters the patience, at most maxRecent times.
+	// its own way, the patience is quartered from the second silence in a row on. An answer in such a place ends the row,
+	// and so does recentFor without a silence.
 	recentFor = 10 * time.Second
-	maxRecent = 4
+	maxRecent = 5
 )
 
 var errSilent = fmt.Errorf("outbox: the database has not answered within %v: %w", voidPatience, context.DeadlineExceeded)
@@ -91,19 +92,27 @@ func (s *silence) patience(mayBeInOwnWay bool) time.Duration {
 	switch {
 	case s.lasts:
 		return 0
-	case mayBeInOwnWay && time.Since(s.beganAt) <= recentFor:
-		return voidPatience >> (2 * s.recent)
+	case mayBeInOwnWay && s.recent > 0 && time.Since(s.beganAt) <= recentFor:
+		return voidPatience >> (2 * (s.recent - 1))
 	}
 	return voidPatience
+}
+
+// restorePatience notes that a caller was not in its own way, although it might have been.
+func (s *silence) restorePatience() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.recent = 0
 }
 
 // Void implements relays.Table. It reads before it deletes, so it takes no lock for a group without rows, and waits for
 // no open transaction.
 func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, _ error) {
 	toRead, toDelete := voidPatience, voidPatience
+	pool := t.db.Stats()
+	isPoolFull := pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections
 	if !insists {
-		pool := t.db.Stats()
-		toRead = t.silence.patience(pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections)
+		toRead = t.silence.patience(isPoolFull)
 		toDelete = t.silence.patience(t.dialect == SQLite)
 	}
 	if toRead == 0 {
@@ -121,6 +130,8 @@ func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, 
 			return keys, relays.ErrClosed
 		case err != nil:
 			return keys, err
+		case isPoolFull || len(rows) > 0:
+			t.silence.restorePatience()
 		}
 		for _, r := range rows {
 			request, _ := r.storedRequest() // a damaged row is no item under any key

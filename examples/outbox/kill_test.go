@@ -175,7 +175,8 @@ func (k *killer) Driver() driver.Driver { return k.driver }
 
 // do executes a statement.
 func (k *killer) do(statement string, execute func() error) error {
-	statement = strings.NewReplacer(`"`, "", "`", "").Replace(statement) // each dialect has its quotes
+	statement = strings.NewReplacer(`"`, "", "`", "").Replace(statement)                  // each dialect has its quotes
+	statement = strings.NewReplacer(" public.", " ", " chronos.", " ").Replace(statement) // and its schema
 	here := k.opened.Load() && strings.HasPrefix(statement, k.statement) && (k.committed.Load() || k.statement != poll)
 	if here && k.when == "before" {
 		killMyself()

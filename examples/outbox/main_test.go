@@ -26,7 +26,7 @@ func eachDatabase(t *testing.T, test func(t *testing.T, dialect outbox.Dialect, 
 	for dialect, start := range map[outbox.Dialect]func(*testing.T) string{
 		outbox.SQLite:     func(t *testing.T) string { return sqlite(filepath.Join(t.TempDir(), "shop.db")) },
 		outbox.PostgreSQL: testdb.Postgres,
-		outbox.MySQL:      testdb.MariaDB,
+		outbox.MySQL:      testdb.MySQL,
 	} {
 		t.Run(string(dialect), func(t *testing.T) {
 			t.Parallel()
@@ -41,7 +41,7 @@ func TestOutbox(t *testing.T) {
 		"sqlite":   func(*testing.T) sources { return sources{} },
 		"postgres": func(t *testing.T) sources { return sources{postgres: testdb.Postgres(t)} },
 		"pgx":      func(t *testing.T) sources { return sources{pgx: testdb.Postgres(t)} },
-		"mysql":    func(t *testing.T) sources { return sources{mysql: testdb.MariaDB(t)} },
+		"mysql":    func(t *testing.T) sources { return sources{mysql: testdb.MySQL(t)} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -248,7 +248,7 @@ func TestCallsInsideATransaction(t *testing.T) {
 		p.want("Erase takes", timeOf(func() { _, err = p.s.Erase(p.Context(), "a") }), time.Second)
 		p.want("its error", errors.Is(err, chronos.ErrUncertain) && strings.Contains(fmt.Sprint(err), "repeat the call"), true)
 		p.must(tx.Rollback())
-		time.Sleep(11 * time.Second)
+		time.Sleep(time.Second)
 
 		tx = p.begin()
 		p.want("a thousand calls take", timeOf(func() {
@@ -263,14 +263,14 @@ func TestCallsInsideATransaction(t *testing.T) {
 		p.want("items", p.states("mail"), "a-after:pending a1:canceled")
 		p.want("warnings", strings.Count(p.log.String(), "has not answered in time"), 1)
 
-		p.want("a hundred transactions with a call each take below 2 s", timeOf(func() {
+		p.want("a hundred transactions with a call each take below 3 s", timeOf(func() {
 			for range 100 {
 				tx = p.begin()
 				voidingCalls["CancelGroup"](p, p.s)
 				p.must(tx.Commit())
 				synctest.Wait()
 			}
-		}) < 2*time.Second, true)
+		}) < 3*time.Second, true)
 		time.Sleep(11 * time.Second)
 		tx = p.begin() // of another request
 		p.write(tx, "mail", "a-void")
@@ -288,11 +288,11 @@ func TestCallsThatHoldTheLockOfSQLite(t *testing.T) {
 		p.box = p.watchedBox()
 		p.run(p.box, p.s)
 		var took []time.Duration
-		for range 3 {
+		for _, isLocked := range []bool{true, true, true, true, false, true} {
 			synctest.Wait()
 			committed := make(chan struct{})
 			p.watch(func(query string) error {
-				if strings.HasPrefix(query, "DELETE") {
+				if isLocked && strings.HasPrefix(query, "DELETE") {
 					<-committed
 				}
 				return nil
@@ -303,7 +303,7 @@ func TestCallsThatHoldTheLockOfSQLite(t *testing.T) {
 			close(committed)
 			time.Sleep(time.Second)
 		}
-		p.want("times, items and rows", []any{took, p.notes("mail"), p.backlog().Rows}, "[[1s 250ms 62.5ms]  0]")
+		p.want("times, items and rows", []any{took, p.notes("mail"), p.backlog().Rows}, "[[1s 1s 250ms 62.5ms 0s 1s]  0]")
 	})
 }
 
