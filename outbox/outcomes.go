@@ -72,7 +72,7 @@ func (p *pass) noteStuck() {
 		case r.err == nil || slices.Contains(s.jobs, r.job):
 		case errors.Is(r.err, errNoJob) || (r.version == itemVersion && p.jobs[r.job].State.Retiring):
 			s.jobs = append(s.jobs, r.job)
-		case r.isInLine && !slices.Contains(s.lines, r.line()):
+		case r.isInLine && len(s.lines) <= maxNamedLines && !slices.Contains(s.lines, r.line()):
 			s.lines = append(s.lines, r.line())
 		}
 	}

@@ -161,12 +161,13 @@ func (r *relay) passHeld(ctx context.Context, waiting *backlog) (pause, error) {
 	return pause{}, nil
 }
 
-// add adds as many jobs and lines as a statement can name, and reports whether there were any.
+// add adds as many jobs and lines as a statement has use for, and reports whether there were any.
 func (s *stuck) add(more stuck) bool {
-	before := len(s.jobs) + len(s.lines)
-	s.jobs = append(s.jobs, more.jobs[:min(len(more.jobs), pageRows-len(s.jobs))]...)
-	s.lines = append(s.lines, more.lines[:min(len(more.lines), pageRows-len(s.lines))]...)
-	return len(s.jobs)+len(s.lines) > before
+	jobs := more.jobs[:min(len(more.jobs), pageRows-len(s.jobs))]
+	lines := more.lines[:min(len(more.lines), maxNamedLines+1-len(s.lines))]
+	s.jobs = append(s.jobs, jobs...)
+	s.lines = append(s.lines, lines...)
+	return len(jobs)+len(lines) > 0
 }
 
 // endSweep begins the next sweep at once if this one has passed rows. Otherwise a busy group, whose new rows are held

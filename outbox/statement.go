@@ -110,6 +110,9 @@ func (t *table) change(ctx context.Context, statement string, args []any, rows [
 // listOf returns a list for IN with the distinct values of some items, and its arguments. It repeats the last value, so
 // that lists have only four lengths, and do not push the program's statements out of a driver's cache.
 func listOf[I any, V int64 | string](items []I, value func(I) V) (marks string, args []any) {
+	if len(items) == 0 {
+		return "", nil
+	}
 	var values []V
 	for _, item := range items {
 		values = append(values, value(item))

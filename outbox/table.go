@@ -43,50 +43,64 @@ type page struct {
 
 func (p page) rows() []*row { return slices.Concat(p.cancels, p.items) }
 
-// stuck has the jobs and lines whose further rows cannot pass.
+// stuck says which further rows of a sweep cannot pass.
 type stuck struct {
 	jobs  []string
-	lines []line
+	lines []line // in which it has left a row; beyond maxNamedLines, the list is not complete
 }
+
+// maxNamedLines is how many stuck lines a statement names. If there are more, the database looks them up for each row, which
+// takes several times as long.
+const maxNamedLines = 8
 
 // readFresh reads the first fresh rows, without their bodies.
 func (t *table) readFresh(ctx context.Context) (page, error) {
-	return t.readPage(ctx, page{}, nil, firstRows(itemVersion, "held = 0"))
+	return t.readPage(ctx, page{}, nil, t.firstRows(itemVersion, "held = 0"))
 }
 
 // readHeld reads the first held rows after an ID, without their bodies. The database passes those that are stuck.
 func (t *table) readHeld(ctx context.Context, after int64, s stuck) (page, error) {
 	condition, args := "held = 1 AND id > ?", []any{after}
-	leaveOut := func(expression, marks string, values []any) { // a plain NOT IN would tempt the planner to use another index
-		condition += " AND CASE WHEN " + expression + " IN " + marks + " THEN 1 ELSE 0 END <> 1"
+	leaveOut := func(when string, values ...any) { // a plain NOT would tempt the planner to use another index
+		condition += " AND CASE WHEN " + when + " THEN 1 ELSE 0 END <> 1"
 		args = append(args, values...)
 	}
 	if len(s.jobs) > 0 {
 		marks, jobs := listOf(s.jobs, func(job string) string { return job })
-		leaveOut("job", marks, jobs)
+		leaveOut("job IN "+marks, jobs...)
 	}
-	cancels, cancelArgs := firstRows(cancelVersion, condition), slices.Clone(args)
-	if len(s.lines) > 0 {
-		marks, lines := listOf(s.lines, func(l line) string { return l.Job + " " + l.Group })
-		if t.dialect == MySQL {
-			leaveOut("concat(job, ' ', item_group)", marks, lines)
-		} else {
-			leaveOut("job || ' ' || item_group", marks, lines)
-		}
+	cancels, cancelArgs := t.firstRows(cancelVersion, condition), slices.Clone(args)
+	switch marks, lines := listOf(s.lines, func(l line) string { return l.Job + " " + l.Group }); {
+	case len(lines) == 0:
+	case len(lines) <= maxNamedLines && t.dialect == MySQL:
+		leaveOut("concat(job, ' ', item_group) IN "+marks, lines...)
+	case len(lines) <= maxNamedLines:
+		leaveOut("job || ' ' || item_group IN "+marks, lines...)
+	default:
+		leaveOut("item_group <> '' AND EXISTS (SELECT 1 FROM {table} AS earlier WHERE earlier.item_group = r.item_group AND earlier.job = r.job AND earlier.id <= ?)", after)
 	}
-	return t.readPage(ctx, page{isHeld: true, last: after}, append(cancelArgs, args...), cancels, firstRows(itemVersion, condition))
+	return t.readPage(ctx, page{isHeld: true, last: after}, append(cancelArgs, args...), cancels, t.firstRows(itemVersion, condition))
 }
 
 // firstRows returns the query for a page of one version, which the index of states has in order.
-func firstRows(version int, condition string) string {
-	return fmt.Sprintf("SELECT id, token, version, job, item_group, payload_size, held, coalesce(last_error, '') AS why FROM {table} WHERE version = %d AND %s ORDER BY id LIMIT %d",
-		version, condition, pageRows)
+func (t *table) firstRows(version int, condition string) string {
+	return fmt.Sprintf("SELECT id, token, version, job, item_group, payload_size, held, coalesce(last_error, '') AS why FROM {table} AS r WHERE version = %d AND %s ORDER BY id %s",
+		version, condition, t.onePage())
+}
+
+// onePage returns the clause that limits a query to a page. Until PostgreSQL has analyzed a backlog, it expects fewer rows
+// than that, and would sort them all for each page. With a limit that it cannot see, it walks the index.
+func (t *table) onePage() string {
+	if t.dialect == PostgreSQL {
+		return fmt.Sprintf("LIMIT (SELECT %d)", pageRows)
+	}
+	return fmt.Sprint("LIMIT ", pageRows)
 }
 
 // readPage fills a page with the first rows of some queries, and the fresh cancels. It uses one statement, so that it
 // sees a transaction's cancels if it sees its items.
 func (t *table) readPage(ctx context.Context, p page, args []any, queries ...string) (page, error) {
-	queries = append(queries, firstRows(cancelVersion, "held = 0"))
+	queries = append(queries, t.firstRows(cancelVersion, "held = 0"))
 	for i, query := range queries {
 		queries[i] = fmt.Sprintf("SELECT id, token, version, job, item_group, payload_size, held, why FROM (%s) AS part%d", query, i)
 	}
@@ -238,7 +252,7 @@ func (t *table) readLine(ctx context.Context, l line, before int64) (rows []*row
 		query += fmt.Sprintf(" AND job = ? AND id < ? AND version + 0 = %d", itemVersion)
 		args = append(args, l.Job, before)
 	}
-	err := t.queryCommitted(ctx, fmt.Sprint(query, " ORDER BY item_group, job, id LIMIT ", pageRows), args, func(found *sql.Rows) error {
+	err := t.queryCommitted(ctx, query+" ORDER BY item_group, job, id "+t.onePage(), args, func(found *sql.Rows) error {
 		r := &row{body: &body{}}
 		rows = append(rows, r)
 		return found.Scan(&r.id, &r.token, &r.body.request)
