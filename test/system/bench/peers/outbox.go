@@ -38,7 +38,7 @@ func outboxCases() []bench {
 			}},
 		{name: "outbox-start", about: "ten commits a second, at random times: from the call of Commit until the handler starts", mainFigure: "p50", ratioTo: "river",
 			engines: []engine{on("chronos", measureTxStarts, ours), on("river", measureTxStarts, theirs), on("river-default", measureTxStarts, theirDefaults)},
-			goals:   []goal{{figure: "p50", limit: 150}}}, // ms
+			goals:   []goal{{figure: "p50", limit: 10}}}, // ms
 		{name: "outbox-backlog", about: "rows that wait in the database, 100 slots: until all empty handlers have run", mainFigure: "rate", ratioTo: "river",
 			engines: []engine{
 				on("chronos", measureTxBacklog, ours), on("chronos-tenth", measureTxBacklog, ours.withTenth()),
