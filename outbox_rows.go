@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/bridge"
@@ -60,6 +61,7 @@ func (r *relayedRows) mostBytes() (most int) {
 // complete makes a trigger that of row i.
 func (r *relayedRows) complete(cmd *raftfsm.Command, i int) {
 	t, caller := cmd.GetTrigger(), r.callers[i]
+	commit.MarkAsEarlier(cmd)
 	cmd.Actor = caller.Actor
 	t.Trace = cmp.Or(storedTrace(caller.Trace), t.Trace)
 	if r.s.node.Level() < raftfsm.Level10 {
@@ -180,6 +182,10 @@ func (s *Scheduler) voidRows(ctx context.Context, c *commit.Call, job, group str
 // eraseRows makes the committed rows of a group void in all jobs, and fails unless the databases answer.
 func (s *Scheduler) eraseRows(ctx context.Context, c *commit.Call, group string) error {
 	voided, err := s.void(ctx, c, relays.Line{Group: group}, true)
+	if err == nil && !voided.HasTables && s.relays.Expected() > 0 {
+		s.eventLog.Say(true, slog.LevelWarn, "chronos: erasing without a relay, although this directory has had one; rows that wait in the outbox stay",
+			"advice", "repeat the erasure in a process that calls Run of the outbox")
+	}
 	if err == nil && voided.Unanswered != nil {
 		err = errs.Uncertain(fmt.Errorf("chronos: the outbox may still have rows of the group, so repeat the call: %w", voided.Unanswered))
 	}

@@ -98,7 +98,6 @@ func ExampleOutbox_Trigger() {
 
 // A paid order needs no reminder.
 func ExampleTypedJob_Cancel() {
-	remind := outbox.For[Mail](box, "remind")
 	pay := func(ctx context.Context, id string) error {
 		tx, err := db.BeginTx(ctx, nil)
 		if err != nil {
@@ -108,6 +107,7 @@ func ExampleTypedJob_Cancel() {
 		if _, err := tx.ExecContext(ctx, `UPDATE orders SET paid = true WHERE id = $1`, id); err != nil {
 			return err
 		}
+		remind := outbox.For[Mail](box, "remind")
 		if err := remind.Cancel(ctx, tx, "order/"+id); err != nil {
 			return err
 		}

@@ -83,6 +83,8 @@ func (r *relay) run(ctx context.Context) {
 	defer r.writes.watch(r.fresh.wake)()
 	routes.add(r.route(), 1)
 	defer routes.add(r.route(), -1)
+	r.table.silence.countRelays(1)
+	defer r.table.silence.countRelays(-1)
 	defer r.problems.flush()
 	var others sync.WaitGroup
 	others.Go(func() { r.held.repeat(ctx) })

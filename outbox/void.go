@@ -23,8 +23,8 @@ const (
 	voidPatience = time.Second
 	// If each transaction of a program makes such a call, they must not take a second each. So where the caller may be in
 	// its own way, the patience is quartered from the second silence in a row on. An answer in such a place ends the row,
-	// and so does recentFor without a silence.
-	recentFor = 10 * time.Second
+	// and so does recentFor since the last whole wait.
+	recentFor = 30 * time.Second
 	maxRecent = 5
 )
 
@@ -41,11 +41,12 @@ func errClosed() error {
 type silence struct {
 	began chan struct{} // for the relay that ends it
 
-	mu      sync.Mutex
-	lasts   bool
-	void    map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
-	recent  int
-	beganAt time.Time
+	mu       sync.Mutex
+	relays   int // without one, nothing would end a silence, so none begins
+	lasts    bool
+	void     map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
+	recent   int
+	waitedAt time.Time // when a whole wait was last in vain
 }
 
 func newSilence() *silence { return &silence{began: make(chan struct{}, 1), void: map[string]*row{}} }
@@ -53,36 +54,57 @@ func newSilence() *silence { return &silence{began: make(chan struct{}, 1), void
 func (s *silence) begin(undeleted []*row) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.beganAt) > recentFor {
-		s.recent = 0
-	}
-	s.lasts, s.beganAt, s.recent = true, time.Now(), min(s.recent+1, maxRecent)
 	for _, r := range undeleted {
 		s.void[r.token] = r
 	}
 	signal(s.began)
+	if s.lasts { // many callers may have waited at once
+		return
+	}
+	if time.Since(s.waitedAt) > recentFor {
+		s.recent = 0
+	}
+	if s.recent <= 1 {
+		s.waitedAt = time.Now()
+	}
+	s.recent = min(s.recent+1, maxRecent)
+	s.lasts = s.relays > 0
 }
 
-// end notes that the database has deleted some of the void rows.
-func (s *silence) end(deleted []*row) {
+func (s *silence) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lasts = false
-	for _, r := range deleted {
+}
+
+func (s *silence) countRelays(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.relays += n
+	s.lasts = s.lasts && s.relays > 0
+}
+
+// deleteVoid deletes the rows that calls could not.
+func (t *table) deleteVoid(ctx context.Context) error {
+	s := t.silence
+	s.mu.Lock()
+	rows := slices.Collect(maps.Values(s.void))
+	s.mu.Unlock()
+	if _, err := t.remove(ctx, rows); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range rows {
 		delete(s.void, r.token)
 	}
+	return nil
 }
 
 func (s *silence) isVoid(r *row) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.void[r.token] != nil
-}
-
-func (s *silence) voidRows() []*row {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.void))
 }
 
 // patience returns how long a call that does not insist waits for an answer, which is not at all during a silence.
@@ -92,7 +114,7 @@ func (s *silence) patience(mayBeInOwnWay bool) time.Duration {
 	switch {
 	case s.lasts:
 		return 0
-	case mayBeInOwnWay && s.recent > 0 && time.Since(s.beganAt) <= recentFor:
+	case mayBeInOwnWay && s.recent > 0 && time.Since(s.waitedAt) <= recentFor:
 		return voidPatience >> (2 * (s.recent - 1))
 	}
 	return voidPatience
@@ -124,6 +146,9 @@ func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, 
 			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) { return t.remove(ctx, rows) })
 		}
 		switch {
+		case errors.Is(err, errSilent) && insists: // the call fails, so it must not drop a cancel
+			t.silence.begin(nil)
+			return keys, err
 		case errors.Is(err, errSilent):
 			t.silence.begin(rows)
 		case err != nil && errors.Is(err, errClosed()):
@@ -164,27 +189,38 @@ func promptly[T any](ctx context.Context, limit time.Duration, ask func(context.
 	}
 }
 
-// endSilences ends each silence when the database takes a deletion again, until ctx ends.
+// endSilences ends each silence when the database takes a deletion again, and deletes the void rows, until ctx ends.
 func (r *relay) endSilences(ctx context.Context) {
 	s := r.table.silence
-	for {
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastDeletion)
+		defer cancel()
+		_ = r.table.deleteVoid(ctx)
+	}()
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.began:
 		}
 		r.problems.noteSilence(true)
-		for {
-			rows := append(s.voidRows(), &row{id: -1}) // so that there is something to ask
-			if _, err := r.table.remove(ctx, rows); err == nil {
-				s.end(rows)
-				r.problems.noteSilence(false)
-				break
-			}
+		for r.endSilence(ctx) != nil {
 			if sleep.For(ctx, defaultPoll) != nil {
 				signal(s.began) // for another relay
-				return
+				break
 			}
 		}
 	}
+}
+
+// endSilence first deletes no row, because the lock of a single void one is no reason to leave those of other groups.
+func (r *relay) endSilence(ctx context.Context) error {
+	if _, err := r.table.remove(ctx, []*row{{id: -1}}); err != nil {
+		return err
+	}
+	r.table.silence.end()
+	r.problems.noteSilence(false)
+	ctx, cancel := context.WithTimeout(ctx, voidPatience) // a further silence may wait for its end
+	defer cancel()
+	return r.table.deleteVoid(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 
 	"github.com/spf13/cobra"
@@ -110,10 +111,16 @@ func cancelSummary(b batch, programStopped bool) []string {
 // cancelBatch cancels the runs that a query has selected, and returns how many have changed.
 func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, error) {
 	isWholeGroup := len(query) == 2 && query.Has("job") && query.Has("group")
-	if !isWholeGroup || a.note != "" {
+	if !isWholeGroup {
 		return a.changeBatch(ctx, b, ":cancel")
 	}
-	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group")) // even without runs: an outbox may have rows
+	job, group := query.Get("job"), query.Get("group")
+	if a.note != "" { // the client has no notes
+		var changed apijson.Changed
+		err := a.call(ctx, http.MethodPost, jobPath(job, ":cancel-group?")+url.Values{"note": {a.note}}.Encode(), apijson.Group{Group: group}, &changed)
+		return changed.Count, explainPartialChange(err)
+	}
+	n, err := a.shared.CancelGroup(ctx, job, group) // even without runs: an outbox may have rows
 	if b.matched.Count == 0 && errors.Is(err, chronosclient.ErrNotFound) {
 		return 0, nil
 	}

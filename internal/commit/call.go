@@ -160,7 +160,7 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 		id := CommandID()
 		cmd.Id = id[:]
 		if cmd.GetMoveTrigger() != nil {
-			copy(cmd.Id, movePrefix)
+			MarkAsEarlier(cmd)
 		}
 	}
 	return cmd, nil

@@ -16,8 +16,12 @@ type NewerItems struct {
 	isPartial bool // the state machine has forgotten some of the commands since then
 }
 
-// movePrefix begins the ID of each MoveTrigger. Its answer looks like that of a trigger, but the item is not a newer one.
-const movePrefix = "move"
+// earlierPrefix begins the IDs that MarkAsEarlier has marked.
+const earlierPrefix = "move"
+
+// MarkAsEarlier marks a command whose answer looks like that of a trigger, but whose item is not a newer one: a MoveTrigger,
+// or the trigger of a row that has waited in an outbox.
+func MarkAsEarlier(cmd *raftfsm.Command) { copy(cmd.Id, earlierPrefix) }
 
 // NewerItems returns the items that are newer than the call's request.
 func (c *Call) NewerItems() (NewerItems, error) {
@@ -27,7 +31,7 @@ func (c *Call) NewerItems() (NewerItems, error) {
 	}
 	keys := map[string]bool{}
 	isComplete, err := c.log.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
-		if res.Changed && !bytes.HasPrefix(id, []byte(movePrefix)) {
+		if res.Changed && !bytes.HasPrefix(id, []byte(earlierPrefix)) {
 			keys[store.KeyOccurrence(res.Execution)] = true
 		}
 	})

@@ -1,16 +1,19 @@
 package relaytest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/outbox"
 )
@@ -271,13 +274,72 @@ func TestCallsInsideATransaction(t *testing.T) {
 				synctest.Wait()
 			}
 		}) < 3*time.Second, true)
-		time.Sleep(11 * time.Second)
+		time.Sleep(30 * time.Second)
 		tx = p.begin() // of another request
 		p.write(tx, "mail", "a-void")
 		time.AfterFunc(500*time.Millisecond, func() { p.must(tx.Commit()) })
 		voidingCalls["CancelGroup"](p, p.s)
 		time.Sleep(time.Second)
 		p.want("afterwards", p.states("mail"), "a-after:canceled a1:canceled")
+	})
+}
+
+func TestOneStallShortensNoWait(t *testing.T) {
+	onNode(t, func(p *service, _ *rig.Node) {
+		p.db.SetMaxOpenConns(1)
+		p.run(p.box, p.s)
+		synctest.Wait()
+		tx := p.begin()
+		var callers sync.WaitGroup
+		for range 5 {
+			callers.Go(func() { voidingCalls["CancelGroup"](p, p.s) })
+		}
+		callers.Wait()
+		p.must(tx.Rollback())
+		time.Sleep(time.Second)
+		tx = p.begin()
+		p.write(tx, "mail", "a1")
+		time.AfterFunc(900*time.Millisecond, func() { p.must(tx.Commit()) })
+		voidingCalls["CancelGroup"](p, p.s)
+		time.Sleep(time.Second)
+		p.want("items", p.states("mail"), "")
+	})
+}
+
+// The database takes no deletion until the relay is stopped.
+func TestRowsThatACallCouldNotDelete(t *testing.T) {
+	onNode(t, func(p *service, _ *rig.Node) {
+		stop := p.relay()
+		synctest.Wait()
+		p.watch(func(query string) error {
+			if failDeletions(query) != nil {
+				time.Sleep(1100 * time.Millisecond)
+			}
+			return cmp.Or(failDeletions(query), failPolls(query))
+		})
+		p.commit("mail", "a1", "c1")
+		p.commitCancel("mail", "b")
+		voidingCalls["CancelGroup"](p, p.s)
+		_, err := p.s.Erase(p.Context(), "b")
+		rig.WantError(t, err, chronos.ErrUncertain)
+		p.watch(failPolls)
+		stop()
+		p.want("rows after the stop", p.backlog().Rows, 2)
+		n, err := p.s.CancelGroup(p.Context(), "mail", "c")
+		p.want("a later call", []any{n, err}, "[1 <nil>]")
+	})
+}
+
+// The client reads its position before it cancels, and the relay passes the row in between.
+func TestRelayedItemIsNotNewerThanARequest(t *testing.T) {
+	onNode(t, func(p *service, r *rig.Node) {
+		p.commit("mail", "a-row")
+		request := &bridge.Request{Since: bridge.Of(p.s).Requests.Position()}
+		p.relay()
+		p.awaitRows(0, 0)
+		r.MustTrigger("mail", chronos.TriggerRequest{Group: "a", Note: "a-newer"})
+		_, err := p.s.CancelGroup(bridge.WithScope(p.Context(), func(s *bridge.Scope) { s.Request = request }), "mail", "a")
+		p.want("items", []any{p.states("mail"), err}, "[a-newer:pending a-row:canceled <nil>]")
 	})
 }
 

@@ -34,7 +34,7 @@ func (s *Set) awaitTables(ctx context.Context) {
 		left := relayPatience - min(time.Since(s.openedAt), time.Since(s.runBegan))
 		tables, changed := len(s.tables), s.changed
 		s.mu.Unlock()
-		if left <= 0 || tables >= s.expected() {
+		if left <= 0 || tables >= s.Expected() {
 			return
 		}
 		select {
@@ -46,8 +46,8 @@ func (s *Set) awaitTables(ctx context.Context) {
 	}
 }
 
-// expected returns for how many tables the program runs relays.
-func (s *Set) expected() (tables int) {
+// Expected returns for how many tables the program runs relays.
+func (s *Set) Expected() (tables int) {
 	s.notes().Edit(func(n *duties.Notes) { tables = n.Outboxes })
 	return tables
 }
@@ -68,7 +68,7 @@ func (s *Set) BeginRun() (end func()) {
 
 // Hold returns the function that waits until timers may go on after an outage, or nil if they need not wait.
 func (s *Set) Hold() func(context.Context) {
-	expected := s.expected()
+	expected := s.Expected()
 	if expected == 0 {
 		return nil
 	}

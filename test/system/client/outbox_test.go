@@ -22,6 +22,7 @@ func (t *oneRow) Void(context.Context, relays.Line, bool) ([]string, error) {
 func TestCancelGroupReachesAnOutbox(t *testing.T) {
 	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
 		p := proxied{r.T, r.Ctx, r.Scheduler, c, "ann", b.repeat}
+		p.putTheirs()
 		table := &oneRow{}
 		defer bridge.Of(r.Scheduler).Relays.Add(&relays.Relay{Table: table, PassWaiting: func(context.Context) {}})()
 		p.book(false)
