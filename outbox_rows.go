@@ -61,7 +61,7 @@ func (r *relayedRows) mostBytes() (most int) {
 // complete makes a trigger that of row i.
 func (r *relayedRows) complete(cmd *raftfsm.Command, i int) {
 	t, caller := cmd.GetTrigger(), r.callers[i]
-	commit.MarkAsEarlier(cmd)
+	commit.MarkAsRelayed(cmd)
 	cmd.Actor = caller.Actor
 	t.Trace = cmp.Or(storedTrace(caller.Trace), t.Trace)
 	if r.s.node.Level() < raftfsm.Level10 {
@@ -194,6 +194,7 @@ func (s *Scheduler) eraseRows(ctx context.Context, c *commit.Call, group string)
 
 // void deletes the rows of a line. When it returns, this node has the items that any relay has made of them.
 func (s *Scheduler) void(ctx context.Context, c *commit.Call, l relays.Line, insists bool) (relays.Voided, error) {
+	c.VoidsRows = true
 	voided, err := s.relays.Void(ctx, l, insists)
 	switch {
 	case err != nil && len(voided.Keys) > 0:

@@ -12,7 +12,7 @@ import (
 // CancelGroup cancels the executions of a group that are unfinished when the call begins. Waiting executions end at once,
 // and running executions are asked to stop. It returns their number, which is too low if an answer was lost. It refuses
 // an empty name, and needs the actions read and cancel. If the scheduler has the relay of an outbox, the group's committed
-// rows become void, and count.
+// rows become void, and count; that can include rows that are committed during the call.
 //
 // Items that are enqueued, replaced or redriven during the call stay, also if the client or a proxy repeats the request.
 func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error) {

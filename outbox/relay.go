@@ -89,6 +89,7 @@ func (r *relay) run(ctx context.Context) {
 	var others sync.WaitGroup
 	others.Go(func() { r.held.repeat(ctx) })
 	others.Go(func() { r.endSilences(ctx) })
+	others.Go(func() { r.deleteVoidRows(ctx) })
 	r.fresh.repeat(ctx)
 	cancel()
 	others.Wait()

@@ -26,6 +26,8 @@ const (
 	// and so does recentFor since the last whole wait.
 	recentFor = 30 * time.Second
 	maxRecent = 5
+	// silenceWithoutRelay is how long a silence lasts if no relay asks the database.
+	silenceWithoutRelay = time.Second
 )
 
 var errSilent = fmt.Errorf("outbox: the database has not answered within %v: %w", voidPatience, context.DeadlineExceeded)
@@ -39,26 +41,38 @@ func errClosed() error {
 
 // silence is the time from a call's wait in vain to the next answer of the database.
 type silence struct {
-	began chan struct{} // for the relay that ends it
+	began, hasVoid chan struct{} // for the relays
 
 	mu       sync.Mutex
-	relays   int // without one, nothing would end a silence, so none begins
-	lasts    bool
+	relays   int
+	beganAt  time.Time       // zero if there is no silence
 	void     map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
 	recent   int
 	waitedAt time.Time // when a whole wait was last in vain
 }
 
-func newSilence() *silence { return &silence{began: make(chan struct{}, 1), void: map[string]*row{}} }
+func newSilence() *silence {
+	return &silence{began: make(chan struct{}, 1), hasVoid: make(chan struct{}, 1), void: map[string]*row{}}
+}
 
-func (s *silence) begin(undeleted []*row) {
+// lasts reports whether there is a silence. The caller holds s.mu.
+func (s *silence) lasts() bool {
+	return !s.beganAt.IsZero() && (s.relays > 0 || time.Since(s.beganAt) < silenceWithoutRelay)
+}
+
+func (s *silence) begin(undeleted []*row, mayBeInOwnWay bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range undeleted {
 		s.void[r.token] = r
+		signal(s.hasVoid)
 	}
 	signal(s.began)
-	if s.lasts { // many callers may have waited at once
+	if s.lasts() { // many callers may have waited at once
+		return
+	}
+	s.beganAt = time.Now()
+	if !mayBeInOwnWay {
 		return
 	}
 	if time.Since(s.waitedAt) > recentFor {
@@ -68,20 +82,18 @@ func (s *silence) begin(undeleted []*row) {
 		s.waitedAt = time.Now()
 	}
 	s.recent = min(s.recent+1, maxRecent)
-	s.lasts = s.relays > 0
 }
 
 func (s *silence) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lasts = false
+	s.beganAt = time.Time{}
 }
 
 func (s *silence) countRelays(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.relays += n
-	s.lasts = s.lasts && s.relays > 0
 }
 
 // deleteVoid deletes the rows that calls could not.
@@ -112,7 +124,7 @@ func (s *silence) patience(mayBeInOwnWay bool) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.lasts:
+	case s.lasts():
 		return 0
 	case mayBeInOwnWay && s.recent > 0 && time.Since(s.waitedAt) <= recentFor:
 		return voidPatience >> (2 * (s.recent - 1))
@@ -142,15 +154,17 @@ func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, 
 	}
 	for {
 		rows, err := promptly(ctx, toRead, func(ctx context.Context) ([]*row, error) { return t.readLine(ctx, l, math.MaxInt64) })
+		mayBeInOwnWay := isPoolFull
 		if err == nil && len(rows) > 0 {
+			mayBeInOwnWay = t.dialect == SQLite
 			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) { return t.remove(ctx, rows) })
 		}
 		switch {
-		case errors.Is(err, errSilent) && insists: // the call fails, so it must not drop a cancel
-			t.silence.begin(nil)
+		case errors.Is(err, errSilent) && insists: // its repeat finds the rows, and until then a cancel among them counts
+			t.silence.begin(nil, false)
 			return keys, err
 		case errors.Is(err, errSilent):
-			t.silence.begin(rows)
+			t.silence.begin(rows, mayBeInOwnWay)
 		case err != nil && errors.Is(err, errClosed()):
 			return keys, relays.ErrClosed
 		case err != nil:
@@ -189,38 +203,39 @@ func promptly[T any](ctx context.Context, limit time.Duration, ask func(context.
 	}
 }
 
-// endSilences ends each silence when the database takes a deletion again, and deletes the void rows, until ctx ends.
+// endSilences ends each silence when the database takes a deletion again, until ctx ends. That deletes no row, because the
+// lock of a single one is no reason to leave those of other groups.
 func (r *relay) endSilences(ctx context.Context) {
 	s := r.table.silence
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastDeletion)
-		defer cancel()
-		_ = r.table.deleteVoid(ctx)
-	}()
+	onSignal(ctx, s.began, func() error {
+		r.problems.noteSilence(true)
+		_, err := r.table.remove(ctx, []*row{{id: -1}})
+		if err == nil {
+			s.end()
+			r.problems.noteSilence(false)
+		}
+		return err
+	})
+}
+
+// deleteVoidRows deletes the rows that calls could not, until ctx ends, and once more then.
+func (r *relay) deleteVoidRows(ctx context.Context) {
+	onSignal(ctx, r.table.silence.hasVoid, func() error { return r.table.deleteVoid(ctx) })
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastDeletion)
+	defer cancel()
+	_ = r.table.deleteVoid(ctx)
+}
+
+// onSignal repeats work after each signal until it succeeds. If ctx ends meanwhile, it leaves the signal to another relay.
+func onSignal(ctx context.Context, c chan struct{}, work func() error) {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
-		case <-s.began:
-		}
-		r.problems.noteSilence(true)
-		for r.endSilence(ctx) != nil {
-			if sleep.For(ctx, defaultPoll) != nil {
-				signal(s.began) // for another relay
-				break
+		case <-c:
+			if work() != nil {
+				_ = sleep.For(ctx, defaultPoll)
+				signal(c)
 			}
 		}
 	}
-}
-
-// endSilence first deletes no row, because the lock of a single void one is no reason to leave those of other groups.
-func (r *relay) endSilence(ctx context.Context) error {
-	if _, err := r.table.remove(ctx, []*row{{id: -1}}); err != nil {
-		return err
-	}
-	r.table.silence.end()
-	r.problems.noteSilence(false)
-	ctx, cancel := context.WithTimeout(ctx, voidPatience) // a further silence may wait for its end
-	defer cancel()
-	return r.table.deleteVoid(ctx)
 }

@@ -23,6 +23,7 @@ type Call struct {
 	Needs      Need           // what each of its changes needs, at least
 	Source     raftfsm.Source // decides what a full disk refuses
 	PartOf     *store.Notable // the notable change in which the commands count; nil unless the call is a bulk action
+	VoidsRows  bool           // it reaches the rows of outboxes, so their items do not count as newer than its request
 	tookEffect bool           // one of its commands has changed something
 
 	// Sender is set if a handler makes the call. It returns the execution whose erasure must stop the call from adding
@@ -160,7 +161,7 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 		id := CommandID()
 		cmd.Id = id[:]
 		if cmd.GetMoveTrigger() != nil {
-			MarkAsEarlier(cmd)
+			copy(cmd.Id, movePrefix)
 		}
 	}
 	return cmd, nil

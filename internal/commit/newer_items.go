@@ -16,12 +16,15 @@ type NewerItems struct {
 	isPartial bool // the state machine has forgotten some of the commands since then
 }
 
-// earlierPrefix begins the IDs that MarkAsEarlier has marked.
-const earlierPrefix = "move"
+const (
+	// movePrefix begins the ID of each MoveTrigger. Its answer looks like that of a trigger, but the item is not a newer one.
+	movePrefix = "move"
+	// relayedPrefix begins the ID of each trigger for a row of an outbox, which may be older than its command.
+	relayedPrefix = "rows"
+)
 
-// MarkAsEarlier marks a command whose answer looks like that of a trigger, but whose item is not a newer one: a MoveTrigger,
-// or the trigger of a row that has waited in an outbox.
-func MarkAsEarlier(cmd *raftfsm.Command) { copy(cmd.Id, earlierPrefix) }
+// MarkAsRelayed marks the trigger for a row of an outbox.
+func MarkAsRelayed(cmd *raftfsm.Command) { copy(cmd.Id, relayedPrefix) }
 
 // NewerItems returns the items that are newer than the call's request.
 func (c *Call) NewerItems() (NewerItems, error) {
@@ -31,7 +34,8 @@ func (c *Call) NewerItems() (NewerItems, error) {
 	}
 	keys := map[string]bool{}
 	isComplete, err := c.log.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
-		if res.Changed && !bytes.HasPrefix(id, []byte(earlierPrefix)) {
+		isEarlier := bytes.HasPrefix(id, []byte(movePrefix)) || (c.VoidsRows && bytes.HasPrefix(id, []byte(relayedPrefix)))
+		if res.Changed && !isEarlier {
 			keys[store.KeyOccurrence(res.Execution)] = true
 		}
 	})
