@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/bridge"
@@ -21,10 +22,26 @@ import (
 // plan runs the planner. After an outage, the waiting rows of outboxes go before the timers.
 func (s *Scheduler) plan(ctx context.Context, afterOutage bool) {
 	var hold func(context.Context)
-	if afterOutage || s.othersWereDown() { // the first leader may not have lasted
+	if afterOutage || s.inheritsHold() {
 		hold = s.relays.Hold()
 	}
 	s.planner.RunAfter(ctx, hold)
+}
+
+// inheritsHold reports whether the previous leader has left timers that were due before this process began.
+func (s *Scheduler) inheritsHold() (inherits bool) {
+	age, isRecent := s.relays.Age()
+	if !isRecent || s.relays.Expected() == 0 {
+		return false
+	}
+	before := s.now().Add(-age - s.options.Cluster.Lease).UnixNano() // a working cluster starts them sooner
+	_ = s.viewStore(func(r *store.Reader) error {                    // the planner reports what cannot be read
+		return r.Due(math.MinInt64, func(first store.DueEntry) (bool, error) {
+			inherits = first.At < before
+			return false, nil
+		})
+	})
+	return inherits
 }
 
 // BeginReading announces that a relay is about to read rows of some lines.

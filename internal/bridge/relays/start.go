@@ -27,6 +27,16 @@ func (s *Set) NoteOpen() {
 	s.openedAt = time.Now()
 }
 
+// Age returns for how long the scheduler has been open, and whether a hold of that time may still last.
+func (s *Set) Age() (age time.Duration, isRecent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.openedAt.IsZero() { // a cluster may plan during New
+		age = time.Since(s.openedAt)
+	}
+	return age, age < longestHold
+}
+
 // awaitTables lets the first calls and attempts of a program wait for the relays that are about to come.
 func (s *Set) awaitTables(ctx context.Context) {
 	for {
