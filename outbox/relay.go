@@ -109,8 +109,7 @@ func (r *relay) passFresh(ctx context.Context, waiting *backlog) (pause, error) 
 	r.writes.noteSeen(p.rows())
 	done, err := r.fresh.pass(ctx, p)
 	if done.held > 0 {
-		r.holdsRows.Store(true)
-		signal(r.held.wake)
+		r.holdsRows.Store(true) // the held lane looks at this twice a second
 	}
 	waiting.endIf(!done.mustReadAgain && (!p.isFull || p.last >= waiting.lastID()))
 	least := max(min(time.Since(began), r.poll, defaultPoll), r.fresh.restForCost()) // so that wakings cannot keep it busy

@@ -111,6 +111,27 @@ func serializable(p *service) {
 	p.awaitRows(0, 0)
 }
 
+// A sort would read the whole backlog for each page.
+func withoutStatistics(p *service) {
+	if p.dialect != outbox.PostgreSQL {
+		p.Skip("the others walk the index in any case")
+	}
+	p.exec("ALTER TABLE {table} SET (autovacuum_enabled = false, fillfactor = 10)") // as many pages as a large backlog
+	p.exec("INSERT INTO {table} (token, version, job, item_group, request, payload_size, written_at) SELECT i, 1, 'mail', '', '{}', 0, 0 FROM generate_series(1, 30000) i")
+	var poll atomic.Pointer[string]
+	p.watch(func(query string) error {
+		if failPolls(query) != nil && !strings.Contains(query, "held = 1") {
+			poll.Store(&query)
+		}
+		return failPolls(query)
+	})
+	p.relay()
+	p.await("a poll", func() bool { return poll.Load() != nil })
+	var plan string
+	p.must(p.db.QueryRowContext(p.Context(), "EXPLAIN (FORMAT JSON) "+*poll.Load()).Scan(&plan))
+	p.want("the poll sorts", strings.Contains(plan, `"Sort"`), false)
+}
+
 // The migrations have run for a tenant, whose transaction finds that table first.
 func tenant(p *service) {
 	choose := map[outbox.Dialect]string{outbox.PostgreSQL: "SET LOCAL search_path = of_tenant, public", outbox.MySQL: "USE of_tenant"}[p.dialect]

@@ -53,6 +53,7 @@ var scenarios = map[string]func(*service){
 	"stuck_rows":          stuckRows,
 	"serializable":        serializable,
 	"tenant":              tenant,
+	"without_statistics":  withoutStatistics,
 }
 
 var mail = chronos.Job{ID: "mail"}

@@ -192,6 +192,20 @@ func TestHoldLosesNoWork(t *testing.T) {
 	})
 }
 
+func TestEachJobHasItsOwnLimit(t *testing.T) {
+	afterOutage(t, func(r *restart) {
+		r.put(chronos.Job{ID: "rows"}, chronos.Job{ID: "deadline", StartDeadline: 50 * time.Second}, chronos.Job{ID: "later", StartDeadline: 56 * time.Second})
+		r.node.MustTrigger("later", chronos.TriggerRequest{At: rig.At("00:00:30")})
+		r.node.MustTrigger("deadline", chronos.TriggerRequest{At: rig.At("00:00:30")})
+	}, func(r *restart) {
+		r.fill("rows", 10)
+		r.watch(slowDeletions(time.Second))
+		r.node.Start()
+		r.relay()
+		r.want("starts", r.starts(20*time.Second), "map[deadline:5s later:8s]")
+	})
+}
+
 func TestNoTwoShortStartsHoldTimers(t *testing.T) {
 	afterOutage(t, delayedItem, func(r *restart) {
 		r.fill("rows", 100)

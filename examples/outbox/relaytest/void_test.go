@@ -146,6 +146,20 @@ func TestCallsRightAfterTheCommit(t *testing.T) {
 	}
 }
 
+func TestCallsWhileTheRelayStoresTheRow(t *testing.T) {
+	rig.SlowLog(t)
+	for name, call := range voidingCalls {
+		onNode(t, func(p *service, _ *rig.Node) {
+			p.commit("mail", "a1")
+			p.relay()
+			time.Sleep(100 * time.Microsecond)
+			call(p, p.s)
+			time.Sleep(time.Second)
+			p.want(name+" leaves it", strings.Contains(p.states("mail"), "pending"), false)
+		})
+	}
+}
+
 func TestCancelCountsEachRowOnce(t *testing.T) {
 	onNode(t, func(p *service, _ *rig.Node) {
 		p.commitRequests("mail", chronos.TriggerRequest{Group: "a"}, chronos.TriggerRequest{Group: "a", Key: "own"})
