@@ -163,13 +163,12 @@ func TestCallsWhileTheRelayStoresTheRow(t *testing.T) {
 func TestCancelCountsEachRowOnce(t *testing.T) {
 	onNode(t, func(p *service, _ *rig.Node) {
 		p.commitRequests("mail", chronos.TriggerRequest{Group: "a"}, chronos.TriggerRequest{Group: "a", Key: "own"})
-		var n int
-		var err error
+		result := make(chan string, 1)
 		p.watch(func(query string) error {
 			if strings.HasPrefix(query, "DELETE") && p.before.Swap(nil) != nil { // both rows are items now
 				go func() {
 					p.commit("mail", "a3")
-					n, err = p.s.CancelGroup(p.Context(), "mail", "a")
+					result <- fmt.Sprint(p.s.CancelGroup(p.Context(), "mail", "a"))
 				}()
 				time.Sleep(time.Millisecond)
 			}
@@ -178,7 +177,7 @@ func TestCancelCountsEachRowOnce(t *testing.T) {
 		p.relay()
 		p.run(p.box, p.s)() // a second way to the table, which is free for the call
 		time.Sleep(time.Second)
-		p.want("canceled", []any{n, err, p.log}, "[3 <nil> ]")
+		p.want("canceled", []any{<-result, p.log}, "[3 <nil> ]")
 	})
 }
 
