@@ -22,8 +22,8 @@ const (
 	// voidPatience is how long such a call waits for one answer.
 	voidPatience = time.Second
 	// If each transaction of a program makes such a call, they must not take a second each. So where the caller may be in
-	// its own way, the patience is quartered from the second silence in a row on. An answer in such a place ends the row,
-	// and so does recentFor since the last whole wait.
+	// its own way, the patience is quartered with each further silence after the first, up to maxRecent silences. It is whole
+	// again after an answer in such a place, or recentFor after the last whole wait.
 	recentFor = 30 * time.Second
 	maxRecent = 5
 	// silenceWithoutRelay is how long a silence lasts if no relay asks the database.
@@ -47,8 +47,8 @@ type silence struct {
 	relays   int
 	beganAt  time.Time       // zero if there is no silence
 	void     map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
-	recent   int
-	waitedAt time.Time // when a whole wait was last in vain
+	recent   int             // silences in which the caller may have been in its own way
+	waitedAt time.Time       // when a whole wait was last in vain
 }
 
 func newSilence() *silence {
