@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -29,20 +30,27 @@ func TestAllocationsPerExecution(t *testing.T) {
 		"a trigger":        {startTriggerCallers, 108},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Parallel goroutines would vary the size of log entries, and a collection would empty the pools.
-			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-			defer debug.SetGCPercent(debug.SetGCPercent(-1))
-			runtime.GC()
-			runtime.GC() // a pool keeps what earlier tests have left for one collection
-			synctest.Test(t, func(t *testing.T) {
-				each := countAllocations(t, c.prepare) / countedExecutions
-				t.Logf("%.1f allocations for each execution", each)
-				if each > c.most {
-					t.Errorf("want at most %.0f", c.most)
-				}
-			})
+			// The runtime preempts goroutines by the real clock. On a busy machine, that splits batches, and so raises a count.
+			lowest := math.Inf(1)
+			for try := 0; try < 3 && lowest > c.most; try++ {
+				lowest = min(lowest, allocationsPerExecution(t, c.prepare))
+			}
+			t.Logf("%.1f allocations for each execution", lowest)
+			if lowest > c.most {
+				t.Errorf("want at most %.0f", c.most)
+			}
 		})
 	}
+}
+
+func allocationsPerExecution(t *testing.T, prepare func(*testing.T, *Scheduler)) (each float64) {
+	// Parallel goroutines would vary the size of log entries, and a collection would empty the pools.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	runtime.GC()
+	runtime.GC() // a pool keeps what earlier tests have left for one collection
+	synctest.Test(t, func(t *testing.T) { each = countAllocations(t, prepare) / countedExecutions })
+	return each
 }
 
 // stockGoroutines lets count goroutines exist at once. The runtime allocates a goroutine only if it has none that has ended,
@@ -67,7 +75,11 @@ const (
 // countAllocations counts the allocations of the whole process, from before the executions exist until they have ended.
 func countAllocations(t *testing.T, prepare func(*testing.T, *Scheduler)) float64 {
 	time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // the planner distrusts the year 2000
-	s, err := New(Options{InMemory: true, Retention: Retention{Count: -1}, Logger: slog.New(slog.DiscardHandler)})
+	s, err := New(Options{
+		InMemory: true, Retention: Retention{Count: -1}, Logger: slog.New(slog.DiscardHandler),
+		// An item reserves memory until its payload is read. With a limit, the order of goroutines would decide how many wait.
+		PayloadMemory: min(1<<40, math.MaxInt),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
