@@ -36,7 +36,7 @@ begin() {
 	section packages
 	# A test whose program is installed, or should be by now, must not skip itself.
 	if can_install || { has_postgres && has_mariadb && command -v redis-server > /dev/null; }; then export CHRONOS_DATABASES=required; fi
-	if command -v chromium > /dev/null; then export CHRONOS_BROWSER=required; fi
+	if has_chromium; then export CHRONOS_BROWSER=required; fi
 	if has_nginx; then export CHRONOS_NGINX=required; fi
 }
 
@@ -97,6 +97,7 @@ rejoin() {
 # compiling COMMAND... runs a command that only compiles or analyzes, with fewer garbage collections.
 compiling() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
 
+has_chromium() { [ -x /usr/lib/chromium/chromium-headless-shell ] || command -v chromium > /dev/null; }
 has_nginx() { command -v nginx > /dev/null || [ -x /usr/sbin/nginx ]; }
 has_postgres() { compgen -G '/usr/lib/postgresql/*/bin/initdb' > /dev/null || command -v initdb > /dev/null; }
 has_mariadb() { command -v mariadbd > /dev/null || [ -x /usr/sbin/mariadbd ]; }
@@ -126,13 +127,14 @@ section_packages() {
 	command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs)       # for the disks that campaigns break
 	command -v losetup > /dev/null || missing+=(mount)             # the same
 	command -v curl > /dev/null || missing+=(curl)                 # for the commands of docs/http.md
-	command -v chromium > /dev/null || missing+=(chromium)         # for the tests of the dashboard
 	command -v promtool > /dev/null || missing+=(prometheus)       # for the tests of the alerting rules, and the week
 	has_nginx || missing+=(nginx-light)                            # in front of the API, and to receive webhooks
 	command -v age > /dev/null || missing+=(age)                   # to decrypt a backup
 	has_postgres || missing+=(postgresql)                          # for the outbox, and for River
 	has_mariadb || missing+=(mariadb-server)                       # for the outbox
 	command -v redis-server > /dev/null || missing+=(redis-server) # for asynq
+	# For the tests of the dashboard, which take longer in the whole browser.
+	command -v chromium-headless-shell > /dev/null || missing+=(chromium-headless-shell)
 	if [ ${#missing[@]} -eq 0 ]; then
 		echo "nothing is missing"
 	elif can_install; then

@@ -12,13 +12,18 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/css"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
 // patience is how long something may take that is to happen.
@@ -42,10 +47,25 @@ var chromium struct {
 	err  error
 }
 
+// headlessShell is Debian's Chromium without the browser's own windows, which take much of the processor although nobody
+// sees them. The script of that name in /usr/bin would leave it running when it is killed.
+const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
+
+// findChromium prefers the headless shell in a quick run, and the whole browser in a long one.
+func findChromium() (path string, err error) {
+	for _, name := range testlong.Size([]string{headlessShell, "chromium"}, []string{"chromium", headlessShell}) {
+		if path, err = exec.LookPath(name); err == nil {
+			break
+		}
+	}
+	return path, err
+}
+
 func startChromium(path string) error {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(2*patience),
 		chromedp.Flag("disable-dev-shm-usage", true), chromedp.Flag("force-color-profile", "srgb"), chromedp.WindowSize(1200, 800),
-		chromedp.Flag("disable-site-isolation-trials", true), chromedp.Flag("renderer-process-limit", "1")) // or each page starts a process
+		chromedp.Flag("disable-site-isolation-trials", true), chromedp.Flag("renderer-process-limit", "1"), // or each page starts a process
+		chromedp.Flag("enable-features", "NetworkServiceInProcess2"), chromedp.Flag("in-process-gpu", true)) // fewer messages between processes
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	chromium.stop = stop
 	chromium.ctx, _ = chromedp.NewContext(alloc, chromedp.WithErrorf(func(string, ...any) {})) // it does not know all events of a new Chromium
@@ -53,6 +73,7 @@ func startChromium(path string) error {
 }
 
 func TestMain(m *testing.M) {
+	testquick.Prepare()
 	m.Run()
 	if chromium.stop != nil {
 		chromium.stop()
@@ -61,12 +82,12 @@ func TestMain(m *testing.M) {
 
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	path, err := findChromium()
 	if err != nil {
 		if os.Getenv("CHRONOS_BROWSER") == "required" {
-			t.Fatal("chromium is missing: apt-get install chromium")
+			t.Fatal("chromium is missing: apt-get install chromium-headless-shell")
 		}
-		t.Skip("chromium is missing: apt-get install chromium")
+		t.Skip("chromium is missing: apt-get install chromium-headless-shell")
 	}
 	chromium.once.Do(func() { chromium.err = startChromium(path) })
 	if chromium.err != nil {
@@ -79,6 +100,9 @@ func newBrowser(t *testing.T) *browser {
 	if err := chromedp.Listen(ctx, b.listen); err != nil { // opens the tab; it lives as long as this context
 		t.Fatal(err)
 	}
+	// chromedp subscribes to each request and style sheet, which no test reads. The console still reports failed requests.
+	b.call(network.Disable, cdp.Empty{})
+	b.call(css.Disable, cdp.Empty{})
 	b.call(page.BringToFront, cdp.Empty{}) // a hidden tab gets no animation frames
 	return b
 }
