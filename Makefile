@@ -200,7 +200,7 @@ frameworks: # the dashboard behind the middleware of chi, echo and gin
 	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -tags frameworks -run TestFrameworks .
 
 screenshots: # of the dashboard, for the docs; look at them
-	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestSupport|TestFormPicture' -renew -images $(CURDIR)/docs/images .
+	cd test/system/browsertest && CHRONOS_LONG_TESTS=1 $(GO) test -count=1 -timeout 30m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestSupport|TestFormPicture' -renew -images $(CURDIR)/docs/images .
 
 ## Releases: see CONTRIBUTING.md
 

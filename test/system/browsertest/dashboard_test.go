@@ -18,6 +18,8 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
 var (
@@ -400,6 +402,14 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 	b.look(1280, 800, "light")
 }
 
+// wideThemes are those in which tests look at a wide page. A quick run leaves out the dark one, which testPages audits on one page.
+func wideThemes() []string {
+	if testquick.Is() {
+		return []string{"light"}
+	}
+	return []string{"dark", "light"}
+}
+
 // inspect looks at the open page in light and dark, wide and narrow, and leaves it wide and light.
 func (b *browser) inspect(name string, height int64) {
 	b.t.Helper()
@@ -410,7 +420,7 @@ func (b *browser) inspect(name string, height int64) {
 		b.look(390, 1600, "light")
 		b.keep(name + "-narrow-light")
 	}
-	for _, theme := range []string{"dark", "light"} {
+	for _, theme := range wideThemes() {
 		b.look(1280, height, theme)
 		b.rightLooks(name+", "+theme, 1280)
 		for _, wrong := range eval[[]string](b, audit) {
@@ -445,7 +455,7 @@ func TestLongTexts(t *testing.T) {
 	look := func(pages ...string) {
 		for _, p := range pages {
 			b.visit(p)
-			for _, width := range []int64{320, 380, 820, 980, 1200} {
+			for _, width := range testlong.Size([]int64{320, 820}, []int64{320, 380, 820, 980, 1200}) {
 				b.look(width, 800, "light")
 				b.rightLooks(p, int(width))
 			}

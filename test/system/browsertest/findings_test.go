@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,12 +24,8 @@ var repairButtons = map[chronos.FindingCode]string{
 func TestPageAgreesAboutEachTrouble(t *testing.T) {
 	b := newBrowser(t)
 	st := newStage(t)
-	played := map[chronos.FindingCode]int{}
-	for _, trouble := range troubles.All {
-		played[trouble.Code]++
-		if played[trouble.Code] > testlong.Size(1, len(troubles.All)) {
-			continue
-		}
+	for some := range slices.Chunk(troubles.All, testlong.Size(5, 1)) {
+		trouble := some[0]
 		t.Run(trouble.Name, func(t *testing.T) {
 			b.t = t
 			play := st.start(t)

@@ -8,10 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestBadHour gives a new operator five tasks. Each begins at the first page, and takes at most three clicks.
 func TestBadHour(t *testing.T) {
+	testlong.SkipUnlessAsked(t) // shorter tests visit its pages
 	b := newBrowser(t)
 	s := newShop(t)
 	b.look(1280, 800, "light")

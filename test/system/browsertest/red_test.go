@@ -36,7 +36,7 @@ func (b *browser) redRows() []string {
 
 func (b *browser) hasNoRed(page string) {
 	b.t.Helper()
-	for _, theme := range []string{"dark", "light"} {
+	for _, theme := range wideThemes() {
 		b.look(1280, 900, theme)
 		b.drawn()
 		if red := eval[[]string](b, reds+".slice(0, 3).map((e) => e.outerHTML.slice(0, 100))"); len(red) > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // helpDesk is the shop with the customers who write to its support.
@@ -78,6 +79,7 @@ func (b *browser) search(field, text string) {
 // TestSupport does the chores of a help desk. Each begins with a search on the first page, and takes at most three clicks
 // and a confirmation.
 func TestSupport(t *testing.T) {
+	testlong.SkipUnlessAsked(t) // shorter tests visit its pages
 	b := newBrowser(t)
 	d := newHelpDesk(t)
 	b.look(1280, 800, "light")
