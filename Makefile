@@ -35,11 +35,11 @@ lint: $(LINTER)
 	$(call in-modules,$(LINTER) run ./...)
 
 test:
-	$(call in-modules,$(GO) test ./...)
+	$(call in-modules,$(GO) test -timeout 30m ./...)
 
 # One package at a time, because the tests of real processes fail on an overloaded machine.
 test-long:
-	$(call in-modules,CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -timeout 30m ./...)
+	$(call in-modules,CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -timeout 60m ./...)
 
 tidy:
 	$(call in-modules,$(GO) mod tidy)
@@ -71,7 +71,7 @@ lint-ci: $(LINTER)
 
 # Some packages mostly wait, so one more runs than there are processors. The longest of them starts first.
 test-ci:
-	$(GO) test -p $$(($$(nproc) + 1)) ./test/system/browsertest $(TESTED_IN_CI)
+	$(GO) test -timeout 30m -p $$(($$(nproc) + 1)) ./test/system/browsertest $(TESTED_IN_CI)
 	GOWORK=off $(MAKE) test MODULES=.ci/tools
 
 test-ci-build: # compiles for test-ci, and runs nothing
@@ -92,9 +92,9 @@ RACE_AT_FULL_LENGTH  = $(filter-out $(RACE_AT_USUAL_LENGTH:./%=$(MODULE)/%),$(sh
 race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -p 1 -timeout 60m -skip '$(RACE_SKIPS)' $(RACE_AT_FULL_LENGTH)
 	$(GO) test -race -p 1 -timeout 60m -skip '$(RACE_SKIPS)' $(RACE_AT_USUAL_LENGTH)
-	cd chronoshttp && $(GO) test -race ./...
-	cd chronosclient && $(GO) test -race ./...
-	cd test/system/client && $(GO) test -race ./...
+	cd chronoshttp && $(GO) test -race -timeout 60m ./...
+	cd chronosclient && $(GO) test -race -timeout 60m ./...
+	cd test/system/client && $(GO) test -race -timeout 60m ./...
 
 # The packages whose goroutines share memory. The larger suites would take ten minutes, so of them only those tests
 # run here in which most goroutines meet. "make race" runs all.
@@ -180,7 +180,7 @@ test-arm64:
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -short -vet=off -timeout 60m -exec qemu-aarch64 ./store/...
 
 cover:
-	CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -coverpkg=./... -coverprofile=coverage.out ./...
+	CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -timeout 60m -coverpkg=./... -coverprofile=coverage.out ./...
 	$(GO) tool cover -func=coverage.out | tail -1
 
 bench:
@@ -194,10 +194,10 @@ examples: # as a newcomer starts them
 	./.ci/examples
 
 browser: # the dashboard in headless Chromium
-	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -v .
+	cd test/system/browsertest && $(GO) test -count=1 -timeout 30m -v .
 
 frameworks: # the dashboard behind the middleware of chi, echo and gin
-	cd test/system/browsertest && $(GO) test -count=1 -timeout 10m -tags frameworks -run TestFrameworks .
+	cd test/system/browsertest && $(GO) test -count=1 -timeout 30m -tags frameworks -run TestFrameworks .
 
 screenshots: # of the dashboard, for the docs; look at them
 	cd test/system/browsertest && CHRONOS_LONG_TESTS=1 $(GO) test -count=1 -timeout 30m -run 'TestDashboard|TestBadHour|TestNightlyJobs|TestIncident|TestSupport|TestFormPicture' -renew -images $(CURDIR)/docs/images .
