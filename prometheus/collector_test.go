@@ -19,8 +19,14 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 	chronosprom "github.com/chronos-go/chronos/prometheus"
 )
+
+func TestMain(m *testing.M) {
+	testquick.PrepareSimulations()
+	m.Run()
+}
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 

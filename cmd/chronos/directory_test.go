@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
 // TestMain is also the programs that tests kill.
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 		fmt.Println(holdCopy(dir))
 		return
 	}
+	testquick.PrepareSimulations()
 	os.Exit(m.Run())
 }
 

@@ -22,8 +22,14 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testdb"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 	"github.com/chronos-go/chronos/outbox"
 )
+
+func TestMain(m *testing.M) {
+	testquick.Prepare()
+	m.Run()
+}
 
 // A database is a server that all tests share. Each has a table of its own.
 type database struct {
