@@ -113,7 +113,7 @@ history-peak: # its peak memory and its folder without a container; fails above 
 
 DAYS ?= 365
 .PHONY: year
-year: # a service with default options on a volume of 1 GiB, for DAYS (30 or more) virtual days; "go test" has a small one
+year: # a service with default options on a volume of 1 GiB, for DAYS (30 or more) virtual days; "make test-long" has a small one
 	unshare --mount --map-root-user sh -c 'volume=$$(mktemp -d) && trap "umount $$volume; rmdir $$volume" EXIT && mount -t tmpfs -o size=1g none $$volume && \
 		$(GO) test ./operation -count=1 -timeout 4h -v -run TestYear -year-volume $$volume -year-days $(DAYS)'
 

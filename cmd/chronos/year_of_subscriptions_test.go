@@ -35,11 +35,11 @@ type subscriptions struct {
 // This is the year of bills of test/billing with customers who come and go. It is in this module, because it needs the
 // HTTP API, and runs each repair as it is printed.
 func TestYearOfSubscriptions(t *testing.T) {
-	rig.PassesDays(t)
-	for n := range testlong.Size[uint64](1, 4) {
+	testlong.SkipUnlessAsked(t)
+	for n := range uint64(4) {
 		rig.OnDisk(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 			y := &subscriptions{Node: r, rnd: rand.New(rand.NewPCG(testseed.Seed(t), n)), customers: map[string]*subscriber{}, counts: map[string]int{}}
-			for i := range testlong.Size(12, 50) {
+			for i := range 50 {
 				y.customers[subscriberName(i)] = &subscriber{name: subscriberName(i), served: map[string]bool{}, paid: map[string]bool{}}
 			}
 			for month := range 12 {

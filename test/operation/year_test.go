@@ -17,6 +17,7 @@ import (
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -139,6 +140,7 @@ func TestYear(t *testing.T) {
 	s := &service{webhooks: 6, customers: 200, itemsPerDay: 20_000, every: time.Hour}
 	options := chronos.Options{Dir: *yearVolume}
 	if *yearVolume == "" {
+		testlong.SkipUnlessAsked(t)
 		s = &service{webhooks: 4, customers: 2, itemsPerDay: 80, every: 24 * time.Hour}
 		options.Dir = t.TempDir()
 		smallDisks(t, func(string) int64 { return smallRoom })
