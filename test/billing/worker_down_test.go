@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 const skipWarning = "skipped the due times of its absence"
@@ -42,6 +44,13 @@ func inTiers(t *testing.T, job chronos.Job, test func(*tieredService)) {
 		}
 		test(s)
 	})
+}
+
+// quickOnly leaves all but some cases to the long tests, because minutes in a cluster are costly.
+func quickOnly(t *testing.T, name string, quick ...string) {
+	if !slices.Contains(quick, name) {
+		testlong.SkipUnlessAsked(t)
+	}
 }
 
 // bill counts the scheduled runs, and lets triggers fail.
@@ -124,6 +133,7 @@ func TestWhenTheAbsenceOfAWorkerIsAnOutage(t *testing.T) {
 		"a call after minutes":             {late + "stop open run" + gap + "define", false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			quickOnly(t, name, "a kill", "a late call", "no volume", "a release without the job")
 			inTiers(t, chronos.Job{Schedule: chronos.Cron("4 0 * * *")}, func(s *tieredService) {
 				s.play(c.script + " 00:05:30")
 				if c.wasOutage {
@@ -163,6 +173,7 @@ func TestPoliciesApplyAfterTheOutageOfAWorker(t *testing.T) {
 		"a pause that skips":   {chronos.Job{Schedule: lateMinutes, PauseOnFailure: true}, "fail", 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
+			quickOnly(t, name, "all", "a pause that skips")
 			inTiers(t, c.job, func(s *tieredService) {
 				s.play("open define run " + c.before + " stop 00:14:30 open define run 00:15:00")
 				s.want(c.runs, c.warnings)
