@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // The Prometheus Operator adds the label namespace to each series, and gives a team only the alerts that have it.
@@ -83,8 +85,9 @@ func TestTargetsOfANamespaceVanish(t *testing.T) {
 			"exp_samples": c.want,
 		}}})
 	}
-	testRules(t, basicRules, tests...)
-	testRules(t, allRules, tests...)
+	for _, rules := range testlong.Size([]string{basicRules}, []string{basicRules, allRules}) {
+		testRules(t, rules, tests...)
+	}
 }
 
 // A job without any target looks like one that has stopped pushing, so it pages until its last samples are an hour old.
