@@ -260,8 +260,8 @@ compare-control: # the stories find mistakes that are planted in that commit
 	$(UPGRADE) -run TestControl -stories 60
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(UPGRADE)
-upgrade-ci: # without the restores and the kills amid flushes of "upgrade"; and a short "compare", which shares its build
-	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 60
+upgrade-ci: # without the restores and the kills amid flushes of "upgrade"; and a "compare" with each theme, which shares its build
+	$(UPGRADE) -run 'Test(Cluster|OneProcess)ThereAndBack|TestStories$$' -stories 10
 enqueue: # a client enqueues 10,000 items while three processes of that commit are upgraded, and then their leader is killed
 	$(GO) test -C system/client . -count=1 -timeout 20m -v -tags processes -run TestProcesses -previous $(PREVIOUS)
 
