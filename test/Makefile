@@ -140,8 +140,8 @@ CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOB
 
 cluster: # all the time, one node is killed, stands still or is cut off
 	$(CLUSTER) $(IN_CROWD)
-cluster-ci:
-	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-late 2 -cluster-stalls 1 -cluster-history 10000 -crowd 3000
+cluster-ci: # without a stuck state machine, which takes a minute to notice
+	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-late 2 -cluster-history 10000 -crowd 3000
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10

@@ -51,7 +51,7 @@ func (c *child) supervise(s *chronos.Scheduler, probes *chronos.Probes) {
 // says so and fails Live, the others go on, and after its restart nothing is lost.
 func TestClusterStuck(t *testing.T) {
 	if *clusterStalls == 0 {
-		t.Skip("make cluster-ci runs it")
+		t.Skip("make cluster runs it")
 	}
 	t.Parallel()
 	c := prepare(t, 200)
