@@ -246,6 +246,7 @@ func TestMistypedUntilWhileADelayWaitsForItsRun(t *testing.T) {
 
 // The returning schedule alone has missed no due time.
 func TestLaterReturnWithOtherDaysRevivesNoBill(t *testing.T) {
+	rig.PassesDays(t)
 	daily := chronos.Cron("0 12 * * *")
 	for _, back := range []chronos.Schedule{chronos.Cron("CRON_TZ=Europe/Berlin 0 12 * * *"), daily.ExceptDays("2000-01-01..2000-01-02")} {
 		withSubscriber(t, "a", func(r subscriber) {

@@ -65,6 +65,7 @@ func TestLevelRisesAtTheStart(t *testing.T) {
 // not end the week.
 func TestWrongClockDoesNotEndTheWeek(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.UpgradedToNext(t, chronos.Options{}, func(r *rig.Node, _ *rig.NextRelease) {
 		r.Stop()
 		name := filepath.Join(r.Opts.Dir, "level.json")
