@@ -102,11 +102,7 @@ func TestRetryAfter(t *testing.T) {
 func TestResponseIsCapped(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n, _ := strconv.Atoi(r.URL.Query().Get("n"))
-		for range n {
-			if _, err := io.WriteString(w, "x"); err != nil {
-				return
-			}
-		}
+		_, _ = io.WriteString(w, strings.Repeat("x", n)) // fails if the client has read enough
 	}))
 	defer server.Close()
 	for _, c := range []struct {
