@@ -264,7 +264,8 @@ func testRollback(t *testing.T, b *browser, w *world, base string) {
 	b.keys(kb.Escape)
 	b.has(".head", "This job was deleted")
 	w.declare()
-	b.has(".head", "scheduled")
+	b.wait("/scheduled|unfinished/.test(document.querySelector('.head')?.innerText)") // each read of a slow page can meet a run
+	b.lacks(".head", "This job was deleted")
 	b.complaints() // the refused call
 }
 
