@@ -393,7 +393,7 @@ func (c *cluster) goesOn(older string, begin time.Time) {
 	c.checkRate("a", job.ID)
 }
 
-// programs builds the older and this one.
+// programs builds the older and this one. Call it before t.Parallel, because the tests share them.
 func programs(t *testing.T) (older, newer string) {
 	t.Helper()
 	if *previous == "" {
@@ -406,6 +406,7 @@ func programs(t *testing.T) (older, newer string) {
 // time. No due time is lost, none runs twice.
 func TestClusterThereAndBack(t *testing.T) {
 	older, newer := programs(t)
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c")
 	for _, n := range c.names {
 		c.start(n, older)
@@ -439,6 +440,7 @@ func TestClusterThereAndBack(t *testing.T) {
 // The same with one process.
 func TestOneProcessThereAndBack(t *testing.T) {
 	older, newer := programs(t)
+	t.Parallel()
 	c := newCluster(t, "a")
 	c.start("a", older)
 	c.awaitReady("a")
