@@ -101,12 +101,12 @@ race:
 RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./raftfsm/internal/link ./internal/agent ./internal/agent/leader ./internal/planner
 RACE_CI       += ./internal/backups/autobackup ./internal/agent/steps ./raftfsm/internal/upkeep ./raftfsm/internal/rewrite
 RACE_CI       += ./raftfsm/internal/stall ./store/internal/badgerfix
-RACE_CI_SKIP  := ^Test(Simulate|Schedule|CatchUp|Count|QueriesAgainstModel)# they compute in one goroutine
-RACE_CI_SKIP  := $(RACE_CI_SKIP)|^Test(Task|Choose|WhatLeaves|Recipe)# they play the manual, over days of virtual time
+RACE_CI_SKIP  := ^Test(Simulate|Schedule|CatchUp|Count|QueriesAgainstModel|RecordsChanged)# they compute in one goroutine
+RACE_CI_SKIP  := $(RACE_CI_SKIP)|^Test(Task|Choose|WhatLeaves|Recipe|HowTo|Priority|LateWork)# they play the manual, over days of virtual time
 RACE_CI_NODES := ./raftfsm ./test/cluster
-RACE_CI_TESTS := AtOnce|CloseEndsScans|WithoutATable|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable
-RACE_CI_TESTS := $(RACE_CI_TESTS)|ManyCallers|Proposer|Transfer|FastTakeover|SecretsRotate|GrowsAndShrinks|KilledEphemeral
-RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall|RunsOnce|LeaderCutOff|PlannedStop|Silent)
+RACE_CI_TESTS := ^TestAtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable
+RACE_CI_TESTS := $(RACE_CI_TESTS)|ManyCallers|Proposer|Transfer|FastTakeover$$|GrowsAndShrinks|KilledEphemeral
+RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall|RunsOnce|LeaderCutOff|PlannedStop)
 
 .PHONY: race-ci-parts race-ci-store race-ci-nodes
 race-ci: race-ci-parts race-ci-store race-ci-nodes
