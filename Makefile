@@ -112,7 +112,7 @@ RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotIns
 race-ci: race-ci-parts race-ci-store race-ci-nodes
 
 race-ci-parts:
-	$(GO) test -race -short -timeout 30m -p 1 -skip '$(RACE_CI_SKIP)' $(RACE_CI)
+	$(GO) test -race -short -timeout 30m -p 2 -skip '$(RACE_CI_SKIP)' $(RACE_CI)
 
 race-ci-store:
 	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' ./store
