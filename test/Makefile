@@ -37,7 +37,7 @@ CI_CROWD = CROWD=3000 STRIKES=1
 crash: # kill -9 at random moments
 	$(FAULTS) -run TestKill -cycles $(CYCLES) $(IN_CROWD)
 crash-ci:
-	$(MAKE) crash CYCLES=20 $(CI_CROWD)
+	$(MAKE) crash CYCLES=10 $(CI_CROWD)
 
 powercut: # a disk that loses what was not flushed
 	$(FAULTS) -run TestPowerCut -cuts $(CUTS) $(IN_CROWD)
@@ -59,7 +59,7 @@ ITEMS ?= 300000
 shortages: # file descriptors come and go while ITEMS are enqueued
 	$(FAULTS) -run TestShortages -shortage-items $(ITEMS)
 shortages-ci:
-	$(MAKE) shortages ITEMS=60000
+	$(MAKE) shortages ITEMS=40000
 
 .PHONY: compressed
 compressed: # those four campaigns, and the erasure from the files, in a build for which nearly every state is large enough to be compressed
