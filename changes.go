@@ -333,6 +333,7 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 		}
 	}
 	add(q.ID != "", "one execution")
+	add(q.AwaitedBy != "", "the children of one execution")
 	add(q.Job != "", "job "+q.Job)
 	add(q.Kind != "", "kind "+q.Kind)
 	add(!q.Labels.isZero(), "labels "+q.Labels.String())

@@ -634,8 +634,8 @@ func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Cal
 		c.Needs = commit.Need{Level: raftfsm.Level + 1, Field: field()}
 	}
 	c.Source = raftfsm.FromCaller
-	if h, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && Origin(h.attempt.Origin) != OriginSchedule {
-		c.Source = raftfsm.FromHandler
+	if h, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+		c.Source = h.source()
 	}
 	if h := s.callingHandler(ctx); h != nil {
 		c.Sender = h.sender

@@ -14,7 +14,7 @@ import (
 )
 
 // EndGroup ends all that a job does for a group, such as a customer who leaves. It removes the group's schedule, cancels
-// its unfinished executions, dismisses its failures and left-out runs, and ends its pause. History and keys stay;
+// its unfinished executions and their children, dismisses its failures and left-out runs, and ends its pause. History and keys stay;
 // [Scheduler.Erase] removes those. The calls of [TypedJob.AfterFailure] for earlier failures go on. A later Schedule or
 // Trigger begins anew. The rows of an outbox become void, as by [Scheduler.CancelGroup].
 //
@@ -33,7 +33,7 @@ func (s *Scheduler) EndGroup(ctx context.Context, job, group string) error {
 	if err != nil {
 		return err
 	}
-	if h := s.callingHandler(ctx); h != nil && h.attempt.Job == job && h.attempt.Group == group {
+	if h := s.callingHandler(ctx); h != nil && ((h.attempt.Job == job && h.attempt.Group == group) || h.descendsFrom("", group)) {
 		ctx = context.WithoutCancel(ctx) // the call cancels that handler
 	}
 	e := groupEnding{Call: c, s: s, q: Query{Job: job, Group: group}}
@@ -141,7 +141,7 @@ func (e groupEnding) hasWork(ctx context.Context) (bool, error) {
 	first.Limit = 1
 	found, err := e.s.selectExecutions(ctx, e.Call, first, func(status *ledger.Statuses) {
 		status.Final = slices.DeleteFunc(status.Final, ledger.NeedsNoDismissal)
-	}, isUndismissed)
+	}, func(x *store.Execution) bool { return isUndismissed(x) || x.HasChildren })
 	return len(found) > 0, err
 }
 
@@ -176,8 +176,10 @@ func (e groupEnding) endWork(ctx context.Context) error {
 	if err := e.voidRows(ctx); err != nil {
 		return err
 	}
-	_, err = e.cancel(ctx, canceled)
-	return err
+	if _, err = e.cancel(ctx, canceled); err != nil {
+		return err
+	}
+	return e.s.cancelChildrenOfFailures(ctx, e.Call, e.q)
 }
 
 // cancel cancels the unfinished executions, and reports whether another node had one of them. Those on nodes go

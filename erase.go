@@ -18,8 +18,8 @@ import (
 )
 
 // Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the group's
-// handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them, and so
-// do the schedules, pauses and rate counters of the group. All jobs share the names of groups, so use names such as
+// handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps, signals and keys go with them, and so
+// do their children ([TypedJob.AwaitAll]), and the schedules, pauses and rate counters of the group. All jobs share the names of groups, so use names such as
 // "customer/47". It refuses an empty name.
 //
 // It returns how many executions it has removed, also with an error. After an error, repeat the call; until it
@@ -159,7 +159,7 @@ func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 	return err
 }
 
-// removeExecutions removes the executions of a group or a job, and then the copies that followers have of their results.
+// removeExecutions removes the executions of a group or a job and their children, and then the copies that followers have of their results.
 func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 	remove := e.removeOfJob
 	if q.Group != "" {
@@ -170,13 +170,16 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 			return err
 		}
 		before := e.removed
+		if err := e.removeChildren(ctx, q); err != nil {
+			return err
+		}
 		err := e.removeCopies(ctx, func(p *store.Parent) bool {
 			return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || e.attempted[store.JoinID(p.Job, p.Execution)]
 		})
 		if err != nil || e.removed == before {
 			return err
 		}
-		if err := e.s.awaitLastCalls(ctx, true); err != nil { // the calls of AfterFailure may have enqueued items
+		if err := e.s.awaitLastCalls(ctx, true); err != nil { // children and the calls of AfterFailure may have enqueued items
 			return err
 		}
 	}

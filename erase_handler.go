@@ -54,7 +54,7 @@ func (c *handlerCall) isReachedBy(q Query) bool {
 // and the handler may add items afterwards.
 func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Context {
 	c := s.callingHandler(ctx)
-	if c == nil || !c.isReachedBy(q) {
+	if c == nil || (!c.isReachedBy(q) && !c.descendsFrom(q.Job, q.Group)) {
 		return ctx
 	}
 	c.detached.Store(true)

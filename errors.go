@@ -37,7 +37,7 @@ var (
 	// but it may already have taken effect.
 	ErrNoLeader = errs.ErrNoLeader
 	// ErrFenced means that a newer attempt of the execution exists, so the result of this one
-	// is refused. A handler also gets it if it adds items or jobs after its execution was erased.
+	// is refused. A handler also gets it if it adds items, signals or jobs after its execution was erased.
 	// For a lock, it means that the lock was lost because its node's lease expired.
 	ErrFenced = errs.ErrFenced
 	// ErrClosed means that the scheduler was closed.
@@ -48,7 +48,7 @@ var (
 	// has returned. To keep that bound, a call on a node that is starved, or whose messages take seconds, may return
 	// after its context has ended. The nodes' clocks need not agree for this.
 	//
-	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
+	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume, Cancel and Signal, and
 	// Trigger and Backfill with a Key.
 	ErrUncertain = errs.ErrUncertain
 	// ErrDiskFull means that there is not enough free space to write safely, or that file descriptors or inodes have

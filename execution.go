@@ -43,7 +43,8 @@ type Execution struct {
 	Reason Reason
 	// Waiting says what a pending execution waits for.
 	Waiting Waiting
-	// Sleeping reports whether the execution waits until ReadyAt because of Sleep. Waiting is WaitingInstant then.
+	// Sleeping reports whether the execution waits until ReadyAt because of Sleep, or at most until then because of Await or
+	// AwaitAll. Waiting is WaitingInstant, WaitingSignal or WaitingChildren then.
 	Sleeping bool
 	// Missing names the handler or label that the execution needs and that no running node has,
 	// for example `handler "report"`. If the execution was skipped or waits because of an
@@ -74,7 +75,7 @@ type Execution struct {
 	Progress ProgressReport
 
 	CreatedAt time.Time // when it was committed
-	ReadyAt   time.Time // when its current or next attempt may start
+	ReadyAt   time.Time // when its current or next attempt may start; zero in a wait without a timeout
 	EndedAt   time.Time // when its end was committed; OnFailure may run before that, and gets the end of the last attempt
 
 	// Attempts has the first attempt and the newest nine; attempts that ended in Sleep are left out first. Like Error and
@@ -232,6 +233,8 @@ const (
 	WaitingPaused   Waiting = "paused"  // the end of the pause of its job or group
 
 	WaitingGroupRate Waiting = "group_rate" // the time at which Concurrency.RatePerGroup lets its group go on
+	WaitingSignal    Waiting = "signal"     // a signal, or the timeout of its Await
+	WaitingChildren  Waiting = "children"   // the end of the children of its AwaitAll
 )
 
 var (
@@ -272,7 +275,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	out := Execution{
 		ID: store.JoinID(job, exec), Job: job, Generation: x.Generation, Version: x.Version,
 		Due: timeFrom(x.Due), Origin: originNames[x.Origin],
-		Status: statusAt(x, now), Stage: stageAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait], Sleeping: x.Sleeping,
+		Status: statusAt(x, now), Stage: stageAt(x, now), Reason: reasonNames[x.Reason], Waiting: cmp.Or(awaitedNames[x.Awaited], waitNames[x.Wait]), Sleeping: x.Sleeping,
 		Attempt: int(store.AttemptNumber(x)), FencingToken: x.Token, Node: x.Node, Target: x.Target,
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
@@ -324,9 +327,9 @@ func statusAt(x *store.Execution, now time.Time) Status {
 	return statusNames[x.Status]
 }
 
-// timeFrom converts stored nanoseconds to a time. Zero becomes the zero time.
+// timeFrom converts stored nanoseconds to a time. Zero and store.Forever become the zero time.
 func timeFrom(ns int64) time.Time {
-	if ns == 0 {
+	if ns == 0 || ns == store.Forever {
 		return time.Time{}
 	}
 	return time.Unix(0, ns).UTC()
@@ -334,6 +337,7 @@ func timeFrom(ns int64) time.Time {
 
 // Cancel asks an execution to end. A waiting execution ends at once. For a running execution, the handler's context
 // ends, and the execution is canceled when the handler returns an error. An execution that has ended stays as it is.
+// The children of [TypedJob.AwaitAll] are canceled when their parent is, or at once if it has ended before.
 //
 // If a node has [prefetched] the item, Cancel waits up to a second for that node. If the
 // node is dead, the item ends when the node's lease expires.

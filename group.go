@@ -93,6 +93,9 @@ func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, er
 	}
 	n, err := s.cancelSelected(ctx, c, q)
 	n += voided
+	if err == nil {
+		err = s.cancelChildrenOfFailures(ctx, c, q)
+	}
 	if n == 0 && err == nil { // a mistyped job must not look like an empty group
 		_, err = s.Get(ctx, job)
 	}

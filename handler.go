@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -60,7 +61,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	}
 	node := &handlerNode{
 		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, commits: s.commits, parents: s.Parents,
-		steps: s.stepsNode(),
+		steps: s.stepsNode(), log: s.log,
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
@@ -142,6 +143,9 @@ type handlerNode struct {
 	commits   *commit.Log
 	parents   func(ctx context.Context, id string) iter.Seq2[Parent, error]
 	steps     steps.Node
+	log       *slog.Logger
+
+	warnOfOldMember sync.Once
 }
 
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
@@ -155,6 +159,7 @@ type handlerCall struct {
 	detached       atomic.Bool           // calls with its context do not need the record of its execution
 	actsOn         *Execution            // the failure, in a call of AfterFailure; an erasure removes both together
 	steps          steps.Runner
+	awaits         atomic.Pointer[store.Awaits] // see viewAwaits
 	shared         agent.SharedPayload
 }
 
@@ -243,6 +248,14 @@ func (c *handlerCall) countSaved(saved int) {
 		size += len(c.actsOn.Payload)
 	}
 	payloadmem.ClaimOf(c.attempt).SetSize(size)
+}
+
+// source says how a tight disk treats the items that the handler adds. Those of a schedule are new work.
+func (c *handlerCall) source() raftfsm.Source {
+	if Origin(c.attempt.Origin) == OriginSchedule {
+		return raftfsm.FromCaller
+	}
+	return raftfsm.FromHandler
 }
 
 // revoked reports whether this node has lost the attempt.

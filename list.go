@@ -211,6 +211,9 @@ type Query struct {
 	// no other field with it: a call that changes executions then refuses the query. With Placement.EveryNode, a delayed item
 	// gets new IDs when its time comes.
 	ID string
+	// AwaitedBy selects the children of the execution with this ID ([TypedJob.AwaitAll]), for as long as the history has that
+	// parent. It leaves out the children from before a RedriveOptions.StartOver.
+	AwaitedBy string
 	// Kind selects the records of the jobs with this Kind.Name. As with Labels, the kind that a job has now decides.
 	Kind string
 	// Labels selects the records of jobs with these labels (ParseLabels). The labels that a job has
@@ -288,7 +291,7 @@ type Phase string
 const (
 	PhaseDue      Phase = "due"      // its time has come, and it waits for something else: Kind.Backlog counts it
 	PhaseBooked   Phase = "booked"   // it waits for the time of its first attempt
-	PhaseSleeping Phase = "sleeping" // it waits for the end of a Sleep
+	PhaseSleeping Phase = "sleeping" // it waits for the end of a Sleep, for a signal, or for its children
 	PhaseRetrying Phase = "retrying" // it waits for the time of a further attempt
 	PhaseRunning  Phase = "running"  // a node runs it
 )
@@ -337,7 +340,7 @@ func (s *Scheduler) callingToken(ctx context.Context) uint64 {
 
 // ledger checks a query, and converts it for the ledger.
 func (q Query) ledger() (out ledger.Query, err error) {
-	out = ledger.Query{Job: q.Job, ID: q.ID, Kind: q.Kind, Group: q.Group, Key: q.Key, Payload: q.Payload, NeverRan: q.NeverRan, After: q.After, Limit: q.Limit}
+	out = ledger.Query{Job: q.Job, ID: q.ID, AwaitedBy: q.AwaitedBy, Kind: q.Kind, Group: q.Group, Key: q.Key, Payload: q.Payload, NeverRan: q.NeverRan, After: q.After, Limit: q.Limit}
 	if q.Job != "" {
 		if err := checkID("Query.Job", q.Job); err != nil {
 			return out, err
@@ -345,6 +348,9 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	}
 	if _, _, err := splitExecution(q.ID); err != nil && q.ID != "" {
 		return out, invalid("Query.ID", "%q is not an execution ID", q.ID)
+	}
+	if _, _, err := splitExecution(q.AwaitedBy); err != nil && q.AwaitedBy != "" {
+		return out, invalid("Query.AwaitedBy", "%q is not an execution ID", q.AwaitedBy)
 	}
 	if err := cmp.Or(checkText("Query.Kind", q.Kind, maxKey), checkText("Query.Group", q.Group, maxKey), checkText("Query.Key", q.Key, maxKey)); err != nil {
 		return out, err

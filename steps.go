@@ -11,9 +11,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// ErrSleeping matches the error with which Sleep ends an attempt. It is not a failure, so code that undoes or
-// reports failures should let it pass. Step returns it, too, if the attempt has begun a sleep, or if the
-// cluster still has a member that is too old for steps.
+// ErrSleeping matches the error with which Sleep, Await and AwaitAll end an attempt. It is not a failure, so code that undoes
+// or reports failures should let it pass. Step returns it, too, if the attempt has begun a sleep or a wait.
 var ErrSleeping = errs.ErrSleeping
 
 // Step calls fn and stores its result. If this execution has already finished a step of that name, Step returns
@@ -98,11 +97,13 @@ func Sleep(ctx context.Context, name string, d time.Duration) error {
 	return c.steps.Sleep(ctx, name, d)
 }
 
-// SavedStep is a step that an execution has finished, or a sleep that it has begun.
+// SavedStep is a step that an execution has finished, or a sleep or a wait that it has begun.
 type SavedStep struct {
 	Name  string
-	At    time.Time // when the step ended, or the sleep began
-	Until time.Time // the end of a sleep; zero for a step
+	At    time.Time // when the step ended, or the sleep or wait began
+	Until time.Time // the end of a sleep, or the timeout of a wait; zero for a step, and without a timeout
+	// Waiting marks a wait: it is WaitingSignal for Await, and WaitingChildren for AwaitAll, also when the wait is over.
+	Waiting Waiting
 	// Failed reports whether the step's error is stored, because it was Permanent or a Sleep followed, and the handler has
 	// gone on.
 	Failed bool
@@ -110,7 +111,7 @@ type SavedStep struct {
 	Error string
 }
 
-// Steps lists what an execution has saved with Step and Sleep, oldest first, without the results. The list is
+// Steps lists what an execution has saved with Step, Sleep, Await and AwaitAll, oldest first, without the results. The list is
 // removed when the execution has succeeded.
 func (s *Scheduler) Steps(ctx context.Context, executionID string) ([]SavedStep, error) {
 	finished, _, err := moduleCalls{s}.Steps(ctx, executionID)
@@ -156,7 +157,7 @@ func (m moduleCalls) Steps(ctx context.Context, executionID string) (finished, u
 
 // savedStepFrom takes only the text of an error, because its stored fields may have secrets.
 func savedStepFrom(step *store.Step) SavedStep {
-	return SavedStep{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until), Failed: step.Error != nil, Error: step.Error.GetText()}
+	return SavedStep{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until), Waiting: awaitedNames[step.Awaited], Failed: step.Error != nil, Error: step.Error.GetText()}
 }
 
 // stepsNode connects the steps of all attempts with the scheduler.
@@ -170,7 +171,9 @@ func (s *Scheduler) stepsNode() steps.Node {
 			body.Offset = uint32(offset)
 			return c.checkpoint(c.ctx, body)
 		},
-		SleepUntil:  func(ctx context.Context, until int64) error { return agent.SleepUntil(callOf(ctx).attempt, until) },
+		SleepUntil: func(ctx context.Context, sleep *store.Step) error {
+			return agent.SleepUntil(callOf(ctx).attempt, sleep)
+		},
 		NoteKept:    func(ctx context.Context, names []string) { agent.NoteKeptSteps(callOf(ctx).attempt, names) },
 		NoteLate:    func(ctx context.Context, name string) { s.agent.WarnOfLateStep(ctx, callOf(ctx).attempt, name) },
 		Invalid:     invalid,

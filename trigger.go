@@ -71,7 +71,7 @@ type TriggerRequest struct {
 	//   - Other items that wait, also for a retry or in a Sleep, end as canceled, with ReasonReplaced.
 	//   - A running item finishes its attempt, and is not retried. Its failure pauses neither the job nor the
 	//     group. The new item is not skipped, and runs after it, unless Concurrency.PerGroup allows more.
-	//   - An item with a checkpoint or a finished Step is not replaced, and runs to its end.
+	//   - An item with a checkpoint, a finished Step, a signal or children is not replaced, and runs to its end.
 	//   - Failed items need no repair any more, so RedriveAll leaves them. They get ReasonReplaced, unless they
 	//     have a reason.
 	//

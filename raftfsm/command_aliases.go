@@ -93,6 +93,14 @@ type (
 	Fence = command.Fence
 	// Receipt notes that a row of an outbox has had its effect.
 	Receipt = command.Receipt
+	// Signal gives an execution a value under a name, unless it has one.
+	Signal = command.Signal
+	// TimeOut ends the wait for a signal, unless that has come.
+	TimeOut = command.TimeOut
+	// AddChildren stores a part of the children that an attempt waits for.
+	AddChildren = command.AddChildren
+	// AdvanceChildren continues the work on a list of children.
+	AdvanceChildren = command.AdvanceChildren
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
 	// LeftOut says what an edit's new schedule does not run.
@@ -217,6 +225,11 @@ type (
 	Command_UnscheduleGroup = command.Command_UnscheduleGroup
 	Erase_GroupSchedule     = command.Erase_GroupSchedule
 	Erase_BareKey           = command.Erase_BareKey
+	Erase_ChildList         = command.Erase_ChildList
+	Command_Signal          = command.Command_Signal
+	Command_TimeOut         = command.Command_TimeOut
+	Command_AddChildren     = command.Command_AddChildren
+	Command_AdvanceChildren = command.Command_AdvanceChildren
 )
 
 // Code says whether a command was carried out, and if not, why.
@@ -247,6 +260,9 @@ func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVers
 
 // DecodeResult reads the Result of a store.Answer.
 func DecodeResult(raw []byte) (*Result, error) { return command.DecodeResult(raw) }
+
+// EncodeTriggers returns AddChildren.Triggers for some commands.
+func EncodeTriggers(triggers []*Command) ([]byte, error) { return command.EncodeTriggers(triggers) }
 
 // HasDefaultAge reports whether a job exists, and has no age limit of its own.
 func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }

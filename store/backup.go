@@ -157,6 +157,14 @@ func newLoadable(key []byte) Message {
 		return &Parent{}
 	case prefix == prefixCheckpoints && isJobItem:
 		return &Checkpoint{}
+	case prefix == prefixAwaits && isJobItem:
+		return &Awaits{}
+	case prefix == prefixSignals && isJobItem, prefix == prefixUnborn && len(rest) == 8+4:
+		return &Payload{}
+	case prefix == prefixChildLists && len(rest) == 8:
+		return &ChildList{}
+	case prefix == prefixChildren && len(rest) > 8:
+		return &Child{}
 	case prefix == prefixChanges && isJobItem && len(item) == changeIDSize:
 		return &JobChange{}
 	case prefix == prefixChangeIndex && len(rest) == changeIDSize:
@@ -202,10 +210,10 @@ func newLoadable(key []byte) Message {
 }
 
 // isLoadableDueKey reports whether a key of the due index is about a job as a whole: its next due time,
-// the end of its pause, or its first waiting trigger. The expiry of such a trigger counts, too.
+// the end of its pause, or its first waiting trigger. The expiry of such a trigger counts, too, and so does work on children.
 func isLoadableDueKey(key []byte) bool {
 	e, err := parseDueKey(key)
-	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger || e.Kind == DueExpiry)
+	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger || e.Kind == DueExpiry || e.Kind == DueChildren)
 }
 
 // isSkippedByLoad reports whether a record stays behind when a backup is loaded into a new scheduler,
@@ -296,6 +304,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
 var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
+	prefixAwaits, prefixSignals, prefixChildLists, prefixUnborn, prefixChildren,
 	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixOwed, prefixBackfills, prefixKinds, prefixErasures,
 	prefixNotable, prefixNotableLists, prefixPruned, prefixRetention, prefixChangeIndex, prefixChanges, prefixPayloads,
 	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixBareKeys, prefixSchedule, prefixVersions, prefixJobs,

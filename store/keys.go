@@ -46,6 +46,11 @@ const (
 	prefixParents         = "parents/"        // ends that an execution follows
 	prefixLogs            = "logs/"           // what attempts have logged
 	prefixCheckpoints     = "checkpoints/"    // how far executions have come
+	prefixAwaits          = "awaits/"         // the signals and lists of children that executions have
+	prefixSignals         = "signals/"        // the values of signals
+	prefixChildLists      = "childlists/"     // lists of children; see children.go
+	prefixUnborn          = "unborn/"         // their triggers
+	prefixChildren        = "children/"       // their members
 	prefixWaitingTriggers = "later/"          // index of triggers that wait for their time
 	prefixEndedTriggers   = "kept/"           // index of ended triggers, by their end
 	prefixOwed            = "owed/"           // like kept/, for work that never ran and is owed
@@ -84,6 +89,8 @@ const (
 	DueTrigger DueKind = 6 // the first trigger of a job that waits for its time
 	// From feature level 9 on.
 	DueExpiry DueKind = 7 // a waiting execution expires
+	// From feature level 10 on.
+	DueChildren DueKind = 8 // a list of children has work left: see ChildListEntry
 )
 
 var errKey = errors.New("malformed key")

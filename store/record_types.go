@@ -87,6 +87,20 @@ type (
 	Retention = record.Retention
 	// Fence is the record fences/{number}: when rows of an outbox have last become void.
 	Fence = record.Fence
+	// Awaited is what a wait is for.
+	Awaited = record.Awaited
+	// Awaits is the record awaits/{job}/{exec}: the signals and the lists of children of an execution.
+	Awaits = record.Awaits
+	// AwaitedSignal is a signal that has come, or that is awaited.
+	AwaitedSignal = record.AwaitedSignal
+	// AwaitedList names a ChildList.
+	AwaitedList = record.AwaitedList
+	// ChildList is the record childlists/{number}: the children of one wait.
+	ChildList = record.ChildList
+	// Pass is work on all children of a list that has yet to be finished.
+	Pass = record.Pass
+	// Child is the record children/{number}/{exec}: a member of a ChildList.
+	Child = record.Child
 	// Events is the record events/{number of the first}: what a log entry has changed.
 	Events = record.Events
 	// RemovedEvents is the record indexes/events: the newest event that retention has removed.
@@ -322,6 +336,13 @@ const (
 	Wait_WAIT_TRIGGER  = record.Wait_WAIT_TRIGGER
 	Wait_WAIT_TURN     = record.Wait_WAIT_TURN
 	Wait_WAIT_PAUSE    = record.Wait_WAIT_PAUSE
+)
+
+// The values of Awaited.
+const (
+	Awaited_AWAITED_NONE     = record.Awaited_AWAITED_NONE
+	Awaited_AWAITED_SIGNAL   = record.Awaited_AWAITED_SIGNAL
+	Awaited_AWAITED_CHILDREN = record.Awaited_AWAITED_CHILDREN
 )
 
 // The values of LockMode.

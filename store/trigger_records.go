@@ -18,6 +18,7 @@ const (
 	KeyedTrigger EndedTriggerKind = 1 // it stays for Retention.Age: for its idempotency key, or for a redrive
 	TimedTrigger EndedTriggerKind = 2 // it had a time of its own, or a temporary key
 	OwedWork     EndedTriggerKind = 3 // it is no trigger, and stays until it is run or dismissed
+	EndedChild   EndedTriggerKind = 4 // it stays until no list of children holds it
 )
 
 // EndedTriggerKindOf returns under which kind an ended execution is indexed for retention.
@@ -25,6 +26,8 @@ func EndedTriggerKindOf(x *Execution) EndedTriggerKind {
 	switch {
 	case x.OwedSince != 0:
 		return OwedWork
+	case x.Holders > 0:
+		return EndedChild
 	case HasLastingKey(x) || x.KeptUntilAge:
 		return KeyedTrigger
 	}

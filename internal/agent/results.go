@@ -54,8 +54,8 @@ type attemptState struct {
 	trace       *store.Trace
 	progress    progress
 	log         attemptLog
-	undecodable atomic.Bool  // see NoteUndecodable
-	sleepUntil  atomic.Int64 // see SleepUntil
+	undecodable atomic.Bool                // see NoteUndecodable
+	sleep       atomic.Pointer[store.Step] // see SleepUntil
 	standbyEnd  time.Time
 	wokenFrom   int64 // see WokenFrom
 
@@ -197,9 +197,13 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 		delay = min(res.RetryAfter, retryAfterMax)
 	}
 	out.RetryAt = nanos(ended.Add(delay))
-	if until := state.sleepUntil.Load(); until != 0 && res.Snooze {
+	if sleep := state.sleep.Load(); sleep != nil && res.Snooze {
 		out.Sleep = true
-		out.RetryAt = until
+		out.RetryAt = sleep.Until
+		if sleep.Awaited != store.Awaited_AWAITED_NONE {
+			out.Awaited = sleep.Awaited
+			out.AwaitedName = sleep.Name
+		}
 	}
 	return out
 }

@@ -72,6 +72,9 @@ func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
 			delay = time.Duration(finish.RetryAt - finish.Ended).Round(time.Second)
 		}
 		verdict.TooLate = fmt.Errorf("chronos: %s allows no further attempt: the handler asked to run again after %v", limit, delay)
+		if finish.AwaitedName != "" {
+			verdict.TooLate = fmt.Errorf("chronos: %s has passed before the wait for %q", limit, finish.AwaitedName)
+		}
 		finish.Error = verdict.TooLate.Error()
 	}
 	return verdict

@@ -169,7 +169,7 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 
 // nameSender names the handler's execution in a command that could bring back what an erasure removes.
 func (c *Call) nameSender(cmd *raftfsm.Command) error {
-	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil || cmd.GetScheduleGroup() != nil
+	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil || cmd.GetScheduleGroup() != nil || cmd.GetSignal() != nil
 	if c.Sender == nil || !addsData {
 		return nil
 	}
@@ -180,7 +180,7 @@ func (c *Call) nameSender(cmd *raftfsm.Command) error {
 
 // needsID reports whether one of count commands gets an ID, by which it is applied only once even if it
 // is sent twice. Each ID costs a stored answer, so those that come in masses and are safe to repeat
-// have none: a Put in a list that expects no version, a schedule in a list, a checkpoint, and the request for a lock.
+// have none: a Put in a list that expects no version, a schedule in a list, a checkpoint, a signal, and the request for a lock.
 func needsID(cmd *raftfsm.Command, count int) bool {
 	if put := cmd.GetPut(); put != nil && count > 1 {
 		return put.HasExpect
@@ -188,7 +188,7 @@ func needsID(cmd *raftfsm.Command, count int) bool {
 	if cmd.GetScheduleGroup() != nil {
 		return count == 1
 	}
-	return cmd.GetCheckpoint() == nil && cmd.GetKeepPayload() == nil && cmd.GetAcquire() == nil
+	return cmd.GetCheckpoint() == nil && cmd.GetKeepPayload() == nil && cmd.GetSignal() == nil && cmd.GetAcquire() == nil
 }
 
 // rebuildCommand is buildCommand with the job as it is now.

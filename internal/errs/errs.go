@@ -30,6 +30,7 @@ var (
 	ErrCorrupt         = errors.New("chronos: data is damaged")
 	ErrStopped         = errors.New("chronos: stopped")
 	ErrSleeping        = errors.New("chronos: the execution sleeps")
+	ErrNoSignal        = errors.New("chronos: no signal")
 	ErrDiverged        = fmt.Errorf("%w: this node's state is not that of the others", ErrStopped)
 )
 

@@ -260,6 +260,9 @@ func rewind(x *store.Execution, ev *store.Event) *store.Execution {
 	}
 	was.Sleeping = ev.Kind == uint8(raftfsm.ExecutionRetrying) &&
 		slices.ContainsFunc(was.History, func(a *store.Attempt) bool { return a.Number == ev.Attempts && a.SleepUntil != 0 })
+	if !was.Sleeping || ev.Attempts != x.Attempts {
+		was.Awaited = store.Awaited_AWAITED_NONE
+	}
 	if ev.Status == store.Status_STATUS_PENDING {
 		was.EndedAt = 0
 		was.Reason = store.Reason_REASON_NONE

@@ -42,11 +42,13 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return bestList(ctx, s, q)
 }
 
-// bestList lists the executions of a query from the source that suits it: one record, the query index, or a job's records.
+// bestList lists the executions of a query from the source that suits it: lists of children, one record, the query index, or a job's records.
 func bestList(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	_, afterKey, _ := store.SplitID(q.After)
 	_, afterHasPosition := store.KeyDue(afterKey)
 	switch {
+	case q.AwaitedBy != "":
+		return awaitedBy(ctx, s, q)
 	case q.ID != "":
 		return withID(ctx, s, q)
 	case q.Job == "":

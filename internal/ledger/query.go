@@ -13,6 +13,7 @@ import (
 type Query struct {
 	Job        string // "": all jobs
 	ID         string // of one execution; "": any
+	AwaitedBy  string // the ID of a parent; "": any
 	Kind       string // the name of a kind of work; "": any
 	Group, Key string // "": any
 	ErrorGroup string // from PatternToSelect; "": any
@@ -132,7 +133,7 @@ func (q *Query) SelectsWholeJob() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	byName := q.ID != "" || q.Group != "" || q.Key != ""
+	byName := q.ID != "" || q.AwaitedBy != "" || q.Group != "" || q.Key != ""
 	return byName || q.Payload != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.NeverRan || q.selectsJobs()
 }
 

@@ -134,7 +134,7 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 			return nil
 		}
 	}
-	if full := p.diskFull || (p.stateFull && e.Kind == store.DueTick); full && !runsOnFullDisk(r, e.Job) {
+	if full := p.diskFull || (p.stateFull && addsExecutions(r, e.DueEntry)); full && !runsOnFullDisk(r, e.Job) {
 		p.agenda.revisitAt(e, t.now+fullDiskDelay) // so that it does not block the jobs that do run
 		return nil
 	}
@@ -153,6 +153,15 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 		}
 	}
 	return p.commandFor(r, e, t)
+}
+
+// addsExecutions reports whether the command for a due entry makes the state grow.
+func addsExecutions(r *store.Reader, e store.DueEntry) bool {
+	if e.Kind != store.DueChildren {
+		return e.Kind == store.DueTick
+	}
+	l, _ := r.ChildList(store.ChildListOf(e)) // the state machine reports what cannot be read
+	return store.BearsChildren(l)
 }
 
 // readyFrom returns from when on a node may get an execution that waits for a time. Only a job's scheduled run after its
@@ -210,6 +219,8 @@ func (p *Planner) commandFor(r *store.Reader, e task, t present) *raftfsm.Comman
 		return deadlinePassedCommand(e.DueEntry, t.now)
 	case store.DueExpiry:
 		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Expiry: true}}
+	case store.DueChildren:
+		cmd.Body = &raftfsm.Command_AdvanceChildren{AdvanceChildren: &raftfsm.AdvanceChildren{List: store.ChildListOf(e.DueEntry)}}
 	case store.DueTrigger: // a trigger that was made for a later time
 		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
 	}

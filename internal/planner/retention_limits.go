@@ -65,8 +65,8 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
 func hasTooManyRecords(st *store.Schedule, maxCount uint64) bool {
-	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups+st.Owed) // Rows counts all records; min prevents an underflow
-	ended -= min(ended, st.EndedKeyedTriggers)                                     // triggers with an idempotency key are removed by age only
+	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups+st.Owed+st.EndedChildren) // Rows counts all records; min prevents an underflow
+	ended -= min(ended, st.EndedKeyedTriggers)                                                      // triggers with an idempotency key are removed by age only
 	slack := max(maxCount/slackShare, slackMin)
 	return maxCount > 0 && ended > maxCount+slack
 }

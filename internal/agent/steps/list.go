@@ -12,7 +12,7 @@ import (
 // functions hold r.mu.
 
 // maxBytes is how large the steps of an execution may be together: as large as any checkpoint.
-const maxBytes = 256 << 10
+const maxBytes = store.MaxStepBytes
 
 // sizeInList returns what a step adds to the encoded list.
 func sizeInList(step *store.Step) int { return (&store.Steps{List: []*store.Step{step}}).SizeVT() }

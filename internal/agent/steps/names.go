@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	maxSteps = 1_000 // of an execution, with its sleeps
-	maxName  = 128
+	maxSteps = store.MaxSteps // of an execution, with its sleeps and waits
+	maxName  = store.MaxStepName
 )
 
 // stepCall is the use of one name.

@@ -1,4 +1,4 @@
-// Package steps owns the steps and sleeps of one attempt: their names, results and stored errors, and what they make of the
+// Package steps owns the steps, sleeps and waits of one attempt: their names, results and stored errors, and what they make of the
 // attempt's end. It must not know jobs, other executions, or how a checkpoint reaches the log, and it asks the scheduler
 // only for what Node and Attempt list. The comments of chronos.Step and chronos.Sleep have the rules that users see.
 //
@@ -26,7 +26,7 @@ type Node struct {
 	// 0, data replaces the checkpoint. Otherwise it is appended to one of that size, or Save returns ErrConflict.
 	Save func(ctx context.Context, number uint64, offset int, data []byte) error
 	// SleepUntil returns the error with which the attempt lets its execution sleep.
-	SleepUntil func(ctx context.Context, until int64) error
+	SleepUntil func(ctx context.Context, sleep *store.Step) error
 	// NoteKept notes the steps that have given the handler their errors from before the redrive.
 	NoteKept func(ctx context.Context, names []string)
 	// NoteLate notes that a step is stored whose function has returned nil after the attempt's context had ended.

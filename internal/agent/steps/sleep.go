@@ -30,26 +30,34 @@ func (r *Runner) sleep(ctx context.Context, name string, d time.Duration) error 
 		return err
 	}
 	now := r.now()
+	isNew := step == nil
 	switch {
-	case step == nil && d > maxSleep:
+	case isNew && d > maxSleep:
 		return r.mistake(name, "sleeps for %v; at most %v are allowed", d, maxSleep)
-	case step == nil:
+	case isNew:
 		step = &store.Step{Name: name, At: now, Until: now + int64(max(d, 0)), Over: d <= 0}
-		err = r.saveSteps(func() error { return r.addSleep(step) })
-	case step.Until == 0:
-		return r.ofOtherRelease(r.Node.Invalid(stepField(name), "was a Step in an earlier attempt; give the sleep another name"))
-	case r.hasOpenErrors():
-		err = r.saveSteps(func() error { return r.makeErrorsFinal(name) })
+	case step.Until == 0, step.Awaited != store.Awaited_AWAITED_NONE:
+		return r.ofOtherKind(step)
 	}
-	if err != nil {
+	if err := r.saveSleep(step, isNew); err != nil {
 		return err
 	}
 	// If the scheduler has woken the execution, this node's clock has no say: it may be behind, or have been set back.
 	if r.passSleep(step, now) {
 		return nil
 	}
-	return &suspension{sleep: step, text: fmt.Sprintf("%v in %q until %s; the handler must return this error, and wrap it only with %%w",
-		errs.ErrSleeping, name, time.Unix(0, step.Until).UTC().Format(time.RFC3339))}
+	return suspensionIn(step)
+}
+
+// saveSleep saves a sleep if it is new, and the errors before it.
+func (r *Runner) saveSleep(sleep *store.Step, isNew bool) error {
+	switch {
+	case isNew:
+		return r.saveSteps(func() error { return r.addSleep(sleep) })
+	case r.hasOpenErrors():
+		return r.saveSteps(func() error { return r.makeErrorsFinal(sleep.Name) })
+	}
+	return nil
 }
 
 // passSleep reports whether a sleep is over, because its time has come or the scheduler has woken the execution
@@ -72,6 +80,14 @@ type suspension struct {
 	sleep *store.Step
 }
 
+func suspensionIn(sleep *store.Step) *suspension {
+	until := ""
+	if sleep.Until != store.Forever {
+		until = " until " + time.Unix(0, sleep.Until).UTC().Format(time.RFC3339)
+	}
+	return &suspension{sleep: sleep, text: fmt.Sprintf("%v in %q%s; the handler must return this error, and wrap it only with %%w", errs.ErrSleeping, sleep.Name, until)}
+}
+
 func (e *suspension) Error() string { return e.text }
 func (e *suspension) Unwrap() error { return errs.ErrSleeping }
 
@@ -89,7 +105,7 @@ func (r *Runner) Result(err error) error {
 		return err
 	}
 	// The text is recorded only if a timeout or a cancellation overrules the sleep.
-	return errs.Also(fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), r.Node.SleepUntil(r.Attempt.Context, later.sleep.Until))
+	return errs.Also(fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), r.Node.SleepUntil(r.Attempt.Context, later.sleep))
 }
 
 // onlyWraps reports whether an error has no other cause than a suspension.

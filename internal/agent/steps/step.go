@@ -33,7 +33,7 @@ func Step[T any](ctx context.Context, r *Runner, name string, fn func(context.Co
 		}
 		return none, r.errorOf(saved, nil)
 	case saved.Until != 0:
-		return none, r.ofOtherRelease(r.Node.Invalid(stepField(name), "was a Sleep in an earlier attempt; give the step another name"))
+		return none, r.ofOtherKind(saved)
 	}
 	result, err := typedjson.Decode[T](saved.Result)
 	if err != nil {

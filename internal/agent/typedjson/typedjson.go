@@ -27,6 +27,19 @@ func EncodeUnescaped[T any](value *T) ([]byte, error) {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), encodingError(value, err)
 }
 
+// EncodeAny is CheckType and EncodeUnescaped for a value whose type is known only at run time.
+func EncodeAny(value any) ([]byte, error) {
+	if value != nil {
+		if err := CheckType(reflect.TypeOf(value)); err != nil {
+			return nil, err
+		}
+		addressable := reflect.New(reflect.TypeOf(value)) // as in Encode
+		addressable.Elem().Set(reflect.ValueOf(value))
+		value = addressable.Interface()
+	}
+	return EncodeUnescaped(&value)
+}
+
 func encodingError(value any, err error) error {
 	if err == nil {
 		return nil

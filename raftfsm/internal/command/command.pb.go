@@ -206,6 +206,10 @@ type Command struct {
 	//	*Command_NoteRetention
 	//	*Command_Fence
 	//	*Command_Receipt
+	//	*Command_Signal
+	//	*Command_TimeOut
+	//	*Command_AddChildren
+	//	*Command_AdvanceChildren
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -774,6 +778,42 @@ func (x *Command) GetReceipt() *Receipt {
 	return nil
 }
 
+func (x *Command) GetSignal() *Signal {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Signal); ok {
+			return x.Signal
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetTimeOut() *TimeOut {
+	if x != nil {
+		if x, ok := x.Body.(*Command_TimeOut); ok {
+			return x.TimeOut
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAddChildren() *AddChildren {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AddChildren); ok {
+			return x.AddChildren
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAdvanceChildren() *AdvanceChildren {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AdvanceChildren); ok {
+			return x.AdvanceChildren
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -990,6 +1030,22 @@ type Command_Receipt struct {
 	Receipt *Receipt `protobuf:"bytes,221,opt,name=receipt,proto3,oneof"`
 }
 
+type Command_Signal struct {
+	Signal *Signal `protobuf:"bytes,230,opt,name=signal,proto3,oneof"`
+}
+
+type Command_TimeOut struct {
+	TimeOut *TimeOut `protobuf:"bytes,231,opt,name=time_out,json=timeOut,proto3,oneof"`
+}
+
+type Command_AddChildren struct {
+	AddChildren *AddChildren `protobuf:"bytes,232,opt,name=add_children,json=addChildren,proto3,oneof"`
+}
+
+type Command_AdvanceChildren struct {
+	AdvanceChildren *AdvanceChildren `protobuf:"bytes,233,opt,name=advance_children,json=advanceChildren,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1095,6 +1151,14 @@ func (*Command_NoteRetention) isCommand_Body() {}
 func (*Command_Fence) isCommand_Body() {}
 
 func (*Command_Receipt) isCommand_Body() {}
+
+func (*Command_Signal) isCommand_Body() {}
+
+func (*Command_TimeOut) isCommand_Body() {}
+
+func (*Command_AddChildren) isCommand_Body() {}
+
+func (*Command_AdvanceChildren) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -2943,6 +3007,8 @@ type Finish struct {
 	ShortHistory  bool                   `protobuf:"varint,30,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"`    // the disk is full, so the execution keeps only its first attempt and this one. From feature level 7 on
 	StandbyFor    int64                  `protobuf:"varint,31,opt,name=standby_for,json=standbyFor,proto3" json:"standby_for,omitempty"`          // the node asks for enough attempts on standby to keep the job's slots busy this long. From feature level 7 on
 	ContinuedFrom string                 `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // execution key of the previous success that the handler has got; "0" = none, "" = it has not asked. From feature level 10 on
+	Awaited       store.Awaited          `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // with sleep: what ends the sleep before retry_at. From feature level 10 on
+	AwaitedName   string                 `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3141,6 +3207,20 @@ func (x *Finish) GetStandbyFor() int64 {
 func (x *Finish) GetContinuedFrom() string {
 	if x != nil {
 		return x.ContinuedFrom
+	}
+	return ""
+}
+
+func (x *Finish) GetAwaited() store.Awaited {
+	if x != nil {
+		return x.Awaited
+	}
+	return store.Awaited(0)
+}
+
+func (x *Finish) GetAwaitedName() string {
+	if x != nil {
+		return x.AwaitedName
 	}
 	return ""
 }
@@ -4726,6 +4806,7 @@ type Erase struct {
 	//	*Erase_Notable
 	//	*Erase_GroupSchedule
 	//	*Erase_BareKey
+	//	*Erase_ChildList
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4854,6 +4935,15 @@ func (x *Erase) GetBareKey() []byte {
 	return nil
 }
 
+func (x *Erase) GetChildList() uint64 {
+	if x != nil {
+		if x, ok := x.What.(*Erase_ChildList); ok {
+			return x.ChildList
+		}
+	}
+	return 0
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -4890,6 +4980,10 @@ type Erase_BareKey struct {
 	BareKey []byte `protobuf:"bytes,9,opt,name=bare_key,json=bareKey,proto3,oneof"` // its hash. From feature level 8 on
 }
 
+type Erase_ChildList struct {
+	ChildList uint64 `protobuf:"varint,10,opt,name=child_list,json=childList,proto3,oneof"` // its number. The caller erases its children afterwards. From feature level 10 on
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -4905,6 +4999,8 @@ func (*Erase_Notable) isErase_What() {}
 func (*Erase_GroupSchedule) isErase_What() {}
 
 func (*Erase_BareKey) isErase_What() {}
+
+func (*Erase_ChildList) isErase_What() {}
 
 // ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
@@ -5738,6 +5834,307 @@ func (x *Receipt) GetKey() string {
 	return ""
 }
 
+// Signal gives an execution a value under a name, unless it has one. From feature level 10 on.
+type Signal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"` // the idempotency key of the execution, or
+	Execution     string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Value         []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
+	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"` // the time of the call, if a relay sends the command later
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Signal) Reset() {
+	*x = Signal{}
+	mi := &file_raftfsm_command_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Signal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Signal) ProtoMessage() {}
+
+func (x *Signal) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Signal.ProtoReflect.Descriptor instead.
+func (*Signal) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Signal) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Signal) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Signal) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *Signal) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Signal) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Signal) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+// TimeOut ends the wait for a signal, unless that has come. From feature level 10 on.
+type TimeOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TimeOut) Reset() {
+	*x = TimeOut{}
+	mi := &file_raftfsm_command_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TimeOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TimeOut) ProtoMessage() {}
+
+func (x *TimeOut) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TimeOut.ProtoReflect.Descriptor instead.
+func (*TimeOut) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *TimeOut) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *TimeOut) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *TimeOut) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *TimeOut) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// AddChildren stores a part of the children that an attempt waits for. If the execution has a whole list of that name, it
+// only asks for their count. If a child is refused, Result.count is its place in the part, from 1. From feature level 10 on.
+type AddChildren struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	ChildJob      string                 `protobuf:"bytes,5,opt,name=child_job,json=childJob,proto3" json:"child_job,omitempty"`
+	Part          uint32                 `protobuf:"varint,6,opt,name=part,proto3" json:"part,omitempty"`        // 0, 1, ... within the attempt
+	Triggers      []byte                 `protobuf:"bytes,7,opt,name=triggers,proto3" json:"triggers,omitempty"` // commands, in the form of a log entry
+	Last          bool                   `protobuf:"varint,8,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddChildren) Reset() {
+	*x = AddChildren{}
+	mi := &file_raftfsm_command_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddChildren) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddChildren) ProtoMessage() {}
+
+func (x *AddChildren) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddChildren.ProtoReflect.Descriptor instead.
+func (*AddChildren) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *AddChildren) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *AddChildren) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *AddChildren) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *AddChildren) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AddChildren) GetChildJob() string {
+	if x != nil {
+		return x.ChildJob
+	}
+	return ""
+}
+
+func (x *AddChildren) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+func (x *AddChildren) GetTriggers() []byte {
+	if x != nil {
+		return x.Triggers
+	}
+	return nil
+}
+
+func (x *AddChildren) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
+// AdvanceChildren continues the work on a list of children. From feature level 10 on.
+type AdvanceChildren struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          uint64                 `protobuf:"varint,1,opt,name=list,proto3" json:"list,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdvanceChildren) Reset() {
+	*x = AdvanceChildren{}
+	mi := &file_raftfsm_command_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdvanceChildren) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdvanceChildren) ProtoMessage() {}
+
+func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdvanceChildren.ProtoReflect.Descriptor instead.
+func (*AdvanceChildren) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *AdvanceChildren) GetList() uint64 {
+	if x != nil {
+		return x.List
+	}
+	return 0
+}
+
 // Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5747,7 +6144,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5759,7 +6156,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5772,7 +6169,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
 }
 
 // Result is the answer to one command.
@@ -5794,7 +6191,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5806,7 +6203,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5819,7 +6216,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Result) GetCode() Code {
@@ -5903,7 +6300,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5915,7 +6312,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5928,7 +6325,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -5960,7 +6357,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5972,7 +6369,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5985,7 +6382,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -6044,7 +6441,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6056,7 +6453,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6069,7 +6466,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -6127,7 +6524,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6139,7 +6536,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6152,7 +6549,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -6249,7 +6646,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6261,7 +6658,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6274,7 +6671,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Heard) GetNode() string {
@@ -6339,7 +6736,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x87\x1b\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x93\x1d\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -6406,7 +6803,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fdrop_results\x18\xd2\x01 \x01(\v2\x1f.chronos.raftfsm.v1.DropResultsH\x00R\vdropResults\x12K\n" +
 	"\x0enote_retention\x18\xd7\x01 \x01(\v2!.chronos.raftfsm.v1.NoteRetentionH\x00R\rnoteRetention\x122\n" +
 	"\x05fence\x18\xdc\x01 \x01(\v2\x19.chronos.raftfsm.v1.FenceH\x00R\x05fence\x128\n" +
-	"\areceipt\x18\xdd\x01 \x01(\v2\x1b.chronos.raftfsm.v1.ReceiptH\x00R\areceiptB\x06\n" +
+	"\areceipt\x18\xdd\x01 \x01(\v2\x1b.chronos.raftfsm.v1.ReceiptH\x00R\areceipt\x125\n" +
+	"\x06signal\x18\xe6\x01 \x01(\v2\x1a.chronos.raftfsm.v1.SignalH\x00R\x06signal\x129\n" +
+	"\btime_out\x18\xe7\x01 \x01(\v2\x1b.chronos.raftfsm.v1.TimeOutH\x00R\atimeOut\x12E\n" +
+	"\fadd_children\x18\xe8\x01 \x01(\v2\x1f.chronos.raftfsm.v1.AddChildrenH\x00R\vaddChildren\x12Q\n" +
+	"\x10advance_children\x18\xe9\x01 \x01(\v2#.chronos.raftfsm.v1.AdvanceChildrenH\x00R\x0fadvanceChildrenB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -6570,7 +6971,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
 	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\x12*\n" +
-	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xd0\x05\n" +
+	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xaa\x06\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -6598,7 +6999,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\rshort_history\x18\x1e \x01(\bR\fshortHistory\x12\x1f\n" +
 	"\vstandby_for\x18\x1f \x01(\x03R\n" +
 	"standbyFor\x12&\n" +
-	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\"\xfd\x01\n" +
+	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\x124\n" +
+	"\aawaited\x18\xf2\x02 \x01(\x0e2\x19.chronos.store.v1.AwaitedR\aawaited\x12\"\n" +
+	"\fawaited_name\x18\xf3\x02 \x01(\tR\vawaitedName\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -6715,7 +7118,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fonly_details\x18\x02 \x01(\bR\vonlyDetails\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\x84\x03\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xa5\x03\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -6729,7 +7132,10 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"group_rate\x18\a \x01(\tH\x00R\tgroupRate\x12>\n" +
 	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotable\x12'\n" +
 	"\x0egroup_schedule\x18\b \x01(\tH\x00R\rgroupSchedule\x12\x1b\n" +
-	"\bbare_key\x18\t \x01(\fH\x00R\abareKeyB\x06\n" +
+	"\bbare_key\x18\t \x01(\fH\x00R\abareKey\x12\x1f\n" +
+	"\n" +
+	"child_list\x18\n" +
+	" \x01(\x04H\x00R\tchildListB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
@@ -6794,7 +7200,30 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\rR\x06number\"-\n" +
 	"\aReceipt\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"\t\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\x84\x01\n" +
+	"\x06Signal\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
+	"\texecution\x18\x03 \x01(\tR\texecution\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x05 \x01(\fR\x05value\x12\x0e\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\"c\n" +
+	"\aTimeOut\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"\xc8\x01\n" +
+	"\vAddChildren\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1b\n" +
+	"\tchild_job\x18\x05 \x01(\tR\bchildJob\x12\x12\n" +
+	"\x04part\x18\x06 \x01(\rR\x04part\x12\x1a\n" +
+	"\btriggers\x18\a \x01(\fR\btriggers\x12\x12\n" +
+	"\x04last\x18\b \x01(\bR\x04last\"%\n" +
+	"\x0fAdvanceChildren\x12\x12\n" +
+	"\x04list\x18\x01 \x01(\x04R\x04list\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +
@@ -6873,7 +7302,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -6937,30 +7366,35 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Guard)(nil),            // 59: chronos.raftfsm.v1.Guard
 	(*Fence)(nil),            // 60: chronos.raftfsm.v1.Fence
 	(*Receipt)(nil),          // 61: chronos.raftfsm.v1.Receipt
-	(*Barrier)(nil),          // 62: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 63: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 64: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 65: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 66: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 67: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 68: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 69: chronos.store.v1.Notable
-	(store.Status)(0),        // 70: chronos.store.v1.Status
-	(store.Reason)(0),        // 71: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 72: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 73: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 74: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 75: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 76: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 77: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 78: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 79: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 80: chronos.store.v1.AttemptLog
-	(*store.Retention)(nil),  // 81: chronos.store.v1.Retention
+	(*Signal)(nil),           // 62: chronos.raftfsm.v1.Signal
+	(*TimeOut)(nil),          // 63: chronos.raftfsm.v1.TimeOut
+	(*AddChildren)(nil),      // 64: chronos.raftfsm.v1.AddChildren
+	(*AdvanceChildren)(nil),  // 65: chronos.raftfsm.v1.AdvanceChildren
+	(*Barrier)(nil),          // 66: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 67: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 68: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 69: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 70: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 71: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 72: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 73: chronos.store.v1.Notable
+	(store.Status)(0),        // 74: chronos.store.v1.Status
+	(store.Reason)(0),        // 75: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 76: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 77: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 78: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 79: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 80: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 81: chronos.store.v1.Retry
+	(store.Awaited)(0),       // 82: chronos.store.v1.Awaited
+	(*store.Label)(nil),      // 83: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 84: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 85: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),  // 86: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	69, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	73, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	59, // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
 	4,  // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	6,  // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
@@ -6977,7 +7411,7 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	42, // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	45, // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
 	54, // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	62, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	66, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	29, // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	33, // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	34, // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -7015,47 +7449,52 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	58, // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
 	60, // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
 	61, // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
-	70, // 56: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	71, // 57: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	72, // 58: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 59: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	5,  // 60: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 61: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 62: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 63: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	10, // 64: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	73, // 65: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	74, // 66: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	75, // 67: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 68: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	5,  // 69: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 70: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	73, // 71: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	70, // 72: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	76, // 73: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	77, // 74: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	78, // 75: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	79, // 76: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	38, // 77: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	71, // 78: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	51, // 79: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	50, // 80: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	76, // 81: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	80, // 82: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	81, // 83: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
-	81, // 84: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
-	0,  // 85: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	70, // 86: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	64, // 87: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	66, // 88: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	68, // 89: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	64, // 90: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	66, // 91: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	92, // [92:92] is the sub-list for method output_type
-	92, // [92:92] is the sub-list for method input_type
-	92, // [92:92] is the sub-list for extension type_name
-	92, // [92:92] is the sub-list for extension extendee
-	0,  // [0:92] is the sub-list for field type_name
+	62, // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
+	63, // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
+	64, // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
+	65, // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
+	74, // 60: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	75, // 61: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	76, // 62: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 63: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	5,  // 64: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 65: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 66: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 67: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10, // 68: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	77, // 69: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	78, // 70: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	79, // 71: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 72: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,  // 73: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,  // 74: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	77, // 75: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	74, // 76: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	80, // 77: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	81, // 78: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	82, // 79: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
+	83, // 80: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	84, // 81: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	38, // 82: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	75, // 83: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	51, // 84: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	50, // 85: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	80, // 86: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	85, // 87: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	86, // 88: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	86, // 89: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,  // 90: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	74, // 91: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	68, // 92: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	70, // 93: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	72, // 94: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	68, // 95: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	70, // 96: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	97, // [97:97] is the sub-list for method output_type
+	97, // [97:97] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -7117,6 +7556,10 @@ func file_raftfsm_command_proto_init() {
 		(*Command_NoteRetention)(nil),
 		(*Command_Fence)(nil),
 		(*Command_Receipt)(nil),
+		(*Command_Signal)(nil),
+		(*Command_TimeOut)(nil),
+		(*Command_AddChildren)(nil),
+		(*Command_AdvanceChildren)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -7127,6 +7570,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_Notable)(nil),
 		(*Erase_GroupSchedule)(nil),
 		(*Erase_BareKey)(nil),
+		(*Erase_ChildList)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -7134,7 +7578,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   68,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -148,6 +148,8 @@ func (e *encoder) finish(c *Finish) {
 	e.flag(30, c.ShortHistory)
 	e.number(31, uint64(c.StandbyFor))
 	e.text(330, c.ContinuedFrom)
+	e.number(370, uint64(c.Awaited))
+	e.text(371, c.AwaitedName)
 	e.end(start)
 }
 

@@ -28,5 +28,5 @@ func HasOwnRetention(job *store.Job) bool {
 // still to come, after a clock ran ahead, keeps it from running again.
 func MayShed(x *store.Execution, now int64) bool {
 	keptByKey := x.KeysAreTemporary && now-x.EndedAt < TemporaryKeyLife
-	return x.Status == store.Status_STATUS_SUCCEEDED && !x.KeptForGroup && !keptByKey && x.Due <= now
+	return x.Status == store.Status_STATUS_SUCCEEDED && !x.KeptForGroup && x.Holders == 0 && !keptByKey && x.Due <= now
 }

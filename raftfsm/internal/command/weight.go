@@ -44,6 +44,9 @@ var _ = [store.MaxBytes - MaxWeight*bytesPerWeightUnit - (1 << 20)]struct{}{}
 // exceed MaxBytes, and then gets an entry of its own. A leader that does not know Level9 refuses it.
 func MaxBytesOf(c *Command) int {
 	payload := c.GetTrigger().GetPayload()
+	if children := c.GetAddChildren(); children != nil {
+		payload = children.Triggers
+	}
 	if records := c.GetLoad().GetRecords(); len(records) == 1 {
 		payload = records[0].GetPayload()
 	}

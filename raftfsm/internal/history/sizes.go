@@ -46,6 +46,16 @@ func sizeOf(r *store.Reader, job, exec string, x *store.Execution) (size, error)
 	if x.HasCheckpoint {
 		records += attachment(r.Checkpoint(job, exec))
 	}
+	if x.HasAwaits {
+		a, err := r.Awaits(job, exec)
+		records += attachment(a, err)
+		for _, s := range a.GetSignals() {
+			records += int(s.Size)
+		}
+	}
+	if x.ChildOf != 0 {
+		records += entry
+	}
 	if x.ParentCount > 0 {
 		failed = cmp.Or(failed, r.Parents(job, exec, 0, func(_ uint64, p *store.Parent) (bool, error) {
 			records += entry + p.SizeVT()

@@ -105,6 +105,11 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	if isExpiredAt(job, x, e.now) { // its end may pause the job, so that is left to a command of the planner
 		return e.stepAside(job, exec, x, e.now)
 	}
+	if isCanceled, err := e.awaitsCancel(exec, x); err != nil {
+		return err
+	} else if isCanceled {
+		return e.stepAside(job, exec, x, e.now+postponement)
+	}
 	if givesWay, err := e.mustGiveWay(job, x, node); err != nil {
 		return err
 	} else if givesWay {

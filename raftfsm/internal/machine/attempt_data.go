@@ -11,13 +11,13 @@ import (
 // These are the payload of a trigger, a checkpoint, and what attempts have logged. They are removed
 // when nobody needs them any more, at the latest with the execution's record.
 
-// countAttachments counts the separate records that an ended execution has for its payload, checkpoint
-// and logs. Retention removes only a few at a time, because they can be large.
+// countAttachments counts the separate records that an ended execution has for its payload, checkpoint,
+// logs and the values of signals. Retention removes only a few at a time, because they can be large.
 func (e *entry) countAttachments(x *store.Execution) (n int) {
 	if !e.follows(pruneCountsAttachments) {
 		return 0
 	}
-	for _, has := range []bool{x.HasPayload || x.PayloadKept, x.HasCheckpoint, x.HasLogs} {
+	for _, has := range []bool{x.HasPayload || x.PayloadKept, x.HasCheckpoint, x.HasLogs, x.HasAwaits && x.Status != store.Status_STATUS_SUCCEEDED} {
 		if has {
 			n++
 		}
@@ -42,10 +42,9 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 // removeUnneededAttachments removes the checkpoint and the payload of an execution that has ended,
 // unless a caller may still run it again (a redrive). The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
-	jobRemains := !job.deletedSince(x) || mayComeBack(job, x)
 	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || (x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE)
-	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.follows(unrunTriggersAreKept)
-	redrivable := jobRemains && IsRedrivable(x)
+	x.KeptForRedrive = jobRemains(job, x) && requested && neverRan(x.Status) && e.follows(unrunTriggersAreKept)
+	redrivable := mayBeRedriven(job, x)
 	if !redrivable {
 		if err := e.removeCheckpoint(job, exec, x); err != nil {
 			return err
@@ -61,6 +60,16 @@ func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.E
 	default:
 		return e.removePayload(job, exec, x)
 	}
+}
+
+// jobRemains reports whether the job of an execution exists, or a redrive can bring it back.
+func jobRemains(job *jobState, x *store.Execution) bool {
+	return !job.deletedSince(x) || mayComeBack(job, x)
+}
+
+// mayBeRedriven reports whether an ended execution can get further attempts.
+func mayBeRedriven(job *jobState, x *store.Execution) bool {
+	return jobRemains(job, x) && IsRedrivable(x)
 }
 
 // removePayload removes an execution's own payload. The caller writes the execution.

@@ -30,7 +30,7 @@ func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool
 		return true, nil
 	}
 	x, err := r.Execution(c.Job, c.Execution)
-	if err != nil || !isCurrentAttempt(x, c.Token) {
+	if err != nil || !isCurrentAttempt(x, c.Token) || x.Watcher != 0 {
 		return true, err
 	}
 	job := &jobState{id: c.Job}

@@ -35,9 +35,13 @@ func (e *entry) leaveBareKey(job *jobState, one ledgerRecord, key string) error 
 	if owner := ref.GetExecution(); err != nil || (owner != one.exec && owner != store.KeyOccurrence(one.exec)) {
 		return err
 	}
+	signals, err := e.acceptedSignals(job.id, one)
+	if err != nil {
+		return err
+	}
 	return e.putBareKey(job, &store.BareKey{
 		Hash: store.BareHash(key), EndedAt: one.x.EndedAt, Execution: one.exec, Generation: one.x.Generation,
-		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed,
+		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed, Signals: signals,
 	})
 }
 

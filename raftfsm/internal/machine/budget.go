@@ -15,16 +15,18 @@ import (
 //	 6,000 of executions that no command names (workMax); followers and group sweeps stop at half of that
 //	 3,000 of the sweeps of jobs (sweepMax)
 //	 3,000 of old buffers (unbufferMax), and 2,000 of notices (followStepsMax)
+//	 4,000 of children (listStepsMax)
 //
 // beside the query index, and sweeps below feature level 5, which have no limit. That is more than Badger
 // takes at once (store.MaxCells), so the store writes a commit that reaches all limits in parts.
 //
-// Work that is left continues in one of five ways. New work uses one of them.
+// Work that is left continues in one of six ways. New work uses one of them.
 //
 //   - A barrier. What waits in a queue stays there, and continueInNextEntry has the leader propose an empty entry.
 //   - A sweep of a job, which stores how far it has come through the job's active executions (sweep.go).
 //   - A sweep of a group, which does the same for its members (group_sweeps.go).
 //   - A notice, which stores an end until all followers have heard of it (follow.go).
+//   - A list of children, which enters the due index (child_passes.go).
 //   - A command that its proposer repeats, as long as Result.Cursor or Result.Count says that work is left.
 //
 // Work that nobody waits for simply stops at its limit. Examples are shortenBuffer, and the search that stops at
@@ -56,6 +58,10 @@ const (
 	unbufferMax      = workMax / 2
 	followStepsMax   = 2_000
 	notifiedBytesMax = 256 << 10
+	listStepsMax     = 2_000 // reading a child is one step
+	stepsPerChange   = 4
+	listBytesMax     = 512 << 10
+	unbornDroppedMax = 4 // parts of one list at a time
 
 	// lookBackMax is how many records an entry reads to find previous successes. Where it stops,
 	// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
@@ -90,6 +96,7 @@ type budget struct {
 	swept, sweptBytes            int // active executions that edits and preemptions have looked at
 	unbuffered                   int // executions that shortenBuffer has moved
 	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
+	listSteps, listBytes         int // work on lists of children
 	lookedBack                   int
 	jobBytes                     int    // see countWorkOf
 	countedLast                  string // the job that jobBytes has counted last
@@ -143,6 +150,11 @@ func (b *budget) tryReserveBudget(x *store.Execution) bool {
 // atFollowLimit reports whether further notifications of followers are left to the next entry.
 func (b *budget) atFollowLimit() bool {
 	return b.followSteps >= followStepsMax || b.notifiedBytes >= notifiedBytesMax || b.changedExecutions >= workMax/2 || b.workBytes >= workBytesMax/2
+}
+
+// atListLimit reports whether further work on lists of children is left to the next entry.
+func (b *budget) atListLimit() bool {
+	return b.listSteps >= listStepsMax || b.listBytes >= listBytesMax
 }
 
 // groupSweepBudget returns how many more executions or groups the sweeps of groups may look at.

@@ -215,7 +215,7 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 }
 
 // writeEnd gives an execution its final status and writes it. It also updates what depends on the end:
-// the progress of its backfill, indexes, jobs that follow it, and a fixed delay. The execution must be
+// the progress of its backfill, indexes, jobs that follow it, parents and children, and a fixed delay. The execution must be
 // in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	x.Status = status
@@ -235,6 +235,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 		return err
 	}
 	if err := e.removeUnneededAttachments(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.endAwaits(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.listIfUnsuccessful(job, exec, x); err != nil {
@@ -288,7 +291,7 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if ended {
-		return &command.Result{Status: x.Status}, nil
+		return &command.Result{Status: x.Status}, e.cancelChildrenOf(job.id, ledgerRecord{c.Execution, x}, e.actorForExecution())
 	}
 	x.CanceledBy = e.actorForExecution()
 	if x.Wait == onNode && c.Terminate {

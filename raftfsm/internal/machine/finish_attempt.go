@@ -169,7 +169,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.definition().Retry, x, c) {
 		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
-	if isExpiredAt(job, x, c.RetryAt) {
+	if isExpiredAt(job, x, e.nextAttemptAt(c)) {
 		return e.endExecution(job, c.Execution, x, c.Status, store.Reason_REASON_EXPIRED)
 	}
 	if wasReplacedOnNode(x) {
@@ -188,11 +188,15 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 		e.observed.CountRetry(job.kind())
 	}
 	x.PausedBefore = e.timePaused(job) // no pause has held this attempt
+	until, err := e.beginWait(job, c, x)
+	if err != nil {
+		return err
+	}
 	e.reportRetry(job, c.Execution, x)
 	if c.Sleep && e.sleepsOutOfTurn(job, x) {
-		return e.sleepOutOfTurn(job, c.Execution, x, c.RetryAt)
+		return e.sleepOutOfTurn(job, c.Execution, x, until)
 	}
-	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)
+	return e.waitForReadyTime(job, c.Execution, x, until)
 }
 
 // sleepOutOfTurn has an execution sleep until a time, and starts what has waited for it.
@@ -268,7 +272,7 @@ func (e *entry) postpones(job *jobState, c *command.Finish, x *store.Execution) 
 	if !c.Snooze || c.Permanent || !e.follows(postponingIsNoFailure) {
 		return false
 	}
-	return !retriesExhausted(job.definitionOrNil().GetRetry(), x, c) && !isExpiredAt(job, x, c.RetryAt)
+	return !retriesExhausted(job.definitionOrNil().GetRetry(), x, c) && !isExpiredAt(job, x, e.nextAttemptAt(c))
 }
 
 // uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor

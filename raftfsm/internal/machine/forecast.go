@@ -62,7 +62,7 @@ func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish
 		x.Failures++
 	}
 	exhausted := retriesExhausted(job.definitionOrNil().GetRetry(), x, c)
-	out.Expires = !c.Permanent && !exhausted && isExpiredAt(job, x, c.RetryAt)
+	out.Expires = !c.Permanent && !exhausted && isExpiredAt(job, x, e.nextAttemptAt(c))
 	out.PostponesTooFar = c.Snooze && (exhausted || out.Expires)
 	failsWithDeletedJob := job.deletedSince(x) && !e.postpones(job, c, x)
 	isLast := c.Permanent || exhausted || out.Expires || failsWithDeletedJob

@@ -209,7 +209,8 @@ func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	}
 	isRefusedRate := c.GetCheckRate() != nil && e.follows(restoreRefusesRates)
 	changesLoaded := command.AboutJob(c) || isRefusedRate ||
-		c.GetPruneExpired() != nil || c.GetShed() != nil || c.GetBeginErasure() != nil || c.GetClaimBackup() != nil || c.GetNoteRetention() != nil
+		c.GetPruneExpired() != nil || c.GetShed() != nil || c.GetBeginErasure() != nil || c.GetClaimBackup() != nil || c.GetNoteRetention() != nil ||
+		c.GetAdvanceChildren() != nil
 	if !changesLoaded {
 		return nil
 	}
@@ -229,6 +230,9 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
 		if d.Kind == store.DueExpiry { // each restore keeps the triggers whose time is still to come
 			return true, checkExpiryEntry(r, d)
+		}
+		if d.Kind == store.DueChildren {
+			return true, checkChildListEntry(r, d)
 		}
 		if isAboutWork(d) && s.keepsWork() { // about unfinished work, which CheckLoadableWithWork checks
 			return true, nil
@@ -251,6 +255,16 @@ func checkExpiryEntry(r *store.Reader, d store.DueEntry) error {
 	x, err := r.Execution(d.Job, d.Exec)
 	if err == nil && (x == nil || x.WatchedExpiry != d.At) {
 		return fmt.Errorf("%w: execution %s expires at %d, and its record does not say so", store.ErrCorrupt, store.JoinID(d.Job, d.Exec), d.At)
+	}
+	return err
+}
+
+// checkChildListEntry checks that a list of children knows of its entry in the due index.
+func checkChildListEntry(r *store.Reader, d store.DueEntry) error {
+	number := store.ChildListOf(d)
+	l, err := r.ChildList(number)
+	if err == nil && (l == nil || store.ChildListEntry(number, l.DueAt) != d) {
+		return fmt.Errorf("%w: list %d of children is due at %d, and its record does not say so", store.ErrCorrupt, number, d.At)
 	}
 	return err
 }

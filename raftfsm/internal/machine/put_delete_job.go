@@ -124,7 +124,7 @@ func (job *jobState) resetState() {
 	*job.state = store.Schedule{
 		Generation: job.record.Generation,
 		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed, Pruned: job.state.Pruned,
-		BareKeys: job.state.BareKeys, Owed: job.state.Owed,
+		BareKeys: job.state.BareKeys, Owed: job.state.Owed, EndedChildren: job.state.EndedChildren,
 	}
 }
 

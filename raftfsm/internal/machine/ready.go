@@ -25,6 +25,11 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if x.Wait != waitsForReadyTime || x.ReadyAt != c.ReadyAt {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
+	if x.Awaited == store.Awaited_AWAITED_SIGNAL {
+		if err := e.giveUpSignal(job.id, c.Execution, x, x.AwaitedName); err != nil {
+			return nil, err
+		}
+	}
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}

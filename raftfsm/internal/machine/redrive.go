@@ -116,7 +116,7 @@ func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) 
 // each node. Such triggers exist from feature level 4 on.
 func (e *entry) needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
 	waited := isTimedTrigger(x) || (x.Group != "" && !store.IsGroupRun(x) && e.follows(triggersWaitBehindOverdue))
-	return def.EveryNode && waited && !wasAttempted(x) && !boundToNode(x)
+	return def.EveryNode && waited && !wasAttempted(x) && !boundToNode(x) && !isInWorkflow(x)
 }
 
 // redriveOnEachNode runs an ended trigger again (a redrive), for a job that runs on every node. The trigger x
@@ -198,6 +198,9 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	}
 	if c.StartOver {
 		if err := e.removeCheckpoint(job, c.Execution, x); err != nil {
+			return err
+		}
+		if err := e.restartAwaits(job, c.Execution, x); err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,7 @@ func (e *entry) awaitStandby(job *jobState, c *command.Trigger) (*command.Result
 		return nil, err
 	}
 	x := first.x
-	if !mayBeUnstarted(x) || store.IsGroupRun(x) || !e.sessionLives(x.Node, x.Incarnation) || e.m.sessions[x.Node].Held {
+	if !mayBeUnstarted(x) || store.IsGroupRun(x) || hasReceived(x) || !e.sessionLives(x.Node, x.Incarnation) || e.m.sessions[x.Node].Held {
 		return nil, nil
 	}
 	e.askingAgain = append(e.askingAgain, id)
@@ -130,7 +130,7 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 		if err != nil {
 			return first, false, err
 		}
-		if !wasAttempted(one.x) && !one.x.MayHaveRun && !boundToNode(one.x) && !store.IsGroupRun(one.x) {
+		if !wasAttempted(one.x) && !one.x.MayHaveRun && !boundToNode(one.x) && !store.IsGroupRun(one.x) && !hasReceived(one.x) && one.x.ChildOf == 0 {
 			return one, len(candidates) > 1 || g.InLine > 1 || hasStarted, nil
 		}
 	}

@@ -160,6 +160,9 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if err := e.removeAttachments(job, one.exec, one.x); err != nil {
 		return err
 	}
+	if err := cmp.Or(e.removeAwaits(job, one.exec, one.x), e.leaveList(one)); err != nil {
+		return err
+	}
 	if err := e.unindexEndedTrigger(job, one.exec, one.x); err != nil {
 		return err
 	}

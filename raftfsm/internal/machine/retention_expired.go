@@ -29,7 +29,7 @@ func (e *entry) removeIfExpired(p *pruning, id string) (done bool, err error) {
 	p.selected = p.selected[:0]
 	jobID, exec, _ := store.SplitID(id)
 	job, x, err := e.loadExecution(jobID, exec)
-	if err != nil || x == nil || !command.HasDefaultAge(job.record) || isUnfinished(x) || !p.shouldRemove(x.EndedAt) {
+	if err != nil || x == nil || !command.HasDefaultAge(job.record) || isUnfinished(x) || x.Holders > 0 || !p.shouldRemove(x.EndedAt) {
 		return true, err
 	}
 	if x.InEndedTriggers {

@@ -26,7 +26,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	switch {
 	case isOwed(x):
 		return e.indexOwed(job, exec, x, e.now)
-	case x.Key != "" || isTimedTrigger(x) || x.KeptUntilAge:
+	case x.Key != "" || isTimedTrigger(x) || x.KeptUntilAge || x.Holders > 0:
 		return e.indexEndedTrigger(job, exec, x)
 	case x.KeptForGroup:
 		job.state.KeptForGroups++
@@ -91,6 +91,8 @@ func (job *jobState) endedTriggerCounter(kind store.EndedTriggerKind) *uint64 {
 		return &job.state.EndedKeyedTriggers
 	case store.OwedWork:
 		return &job.state.Owed
+	case store.EndedChild:
+		return &job.state.EndedChildren
 	}
 	return &job.state.EndedTimedTriggers
 }
@@ -168,7 +170,7 @@ func (job *jobState) recordsOverLimit(c *command.Prune, keysOutlastCount bool) u
 		return 0
 	}
 	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
-	ended := minus(job.ledgerSize(), job.countUnfinished()+job.state.KeptForGroups+job.state.Owed)
+	ended := minus(job.ledgerSize(), job.countUnfinished()+job.state.KeptForGroups+job.state.Owed+job.state.EndedChildren)
 	if keysOutlastCount {
 		ended = minus(ended, job.state.EndedKeyedTriggers)
 	}

@@ -11,7 +11,7 @@ import (
 // replaced. The others cannot simply end, and are superseded instead:
 //
 //   - A member on a node finishes its attempt, and gets no further attempt.
-//   - A member with a checkpoint or a finished step is half done, and is completed.
+//   - A member with a checkpoint, a finished step, a signal or children is half done, and is completed.
 //   - A member that has ended without success needs no repair any more. The group has a list of these members, so
 //     that no replacement has to read the ledger.
 //
@@ -43,7 +43,7 @@ func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec strin
 }
 
 // isHalfDone reports whether an execution that a replacement has reached must be completed.
-func isHalfDone(x *store.Execution) bool { return x.HasCheckpoint && !x.OnlySlept }
+func isHalfDone(x *store.Execution) bool { return (x.HasCheckpoint && !x.OnlySlept) || hasReceived(x) }
 
 // appliesTo reports whether a sweep applies to the member at a position of a list.
 func appliesTo(sweep *store.GroupSweep, exec string, position uint64) bool {
@@ -52,7 +52,7 @@ func appliesTo(sweep *store.GroupSweep, exec string, position uint64) bool {
 
 // replaces reports whether the sweep of a replacement ends a waiting member of its group.
 func (e *entry) replaces(sweep *store.GroupSweep, exec string, x *store.Execution) bool {
-	if !appliesTo(sweep, exec, x.GroupPosition) {
+	if !appliesTo(sweep, exec, x.GroupPosition) || hasReceived(x) {
 		return false
 	}
 	if !wasAttempted(x) {
@@ -67,7 +67,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 	supersedes := !x.Superseded && e.follows(replaceReachesStarted)
 	x.Superseded = x.Superseded || supersedes
 	switch isFirstAttempt := x.Attempts <= 1; {
-	case isFirstAttempt && !x.Replaced && (sweep.Recalls || isOnStandby(x) || !e.follows(replaceReachesStarted)):
+	case isFirstAttempt && !x.Replaced && !hasReceived(x) && (sweep.Recalls || isOnStandby(x) || !e.follows(replaceReachesStarted)):
 		x.Replaced = true
 		return e.recallFromNode(job, exec, x)
 	case !supersedes:
@@ -81,7 +81,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 // wasReplacedOnNode reports whether an execution that has left its node gets no further attempt, because a trigger
 // has replaced it.
 func wasReplacedOnNode(x *store.Execution) bool {
-	return (x.Replaced && !wasAttempted(x)) || (x.Superseded && !isHalfDone(x))
+	return (x.Replaced && !wasAttempted(x) && !hasReceived(x)) || (x.Superseded && !isHalfDone(x))
 }
 
 // replacementUnderWay returns the sweep of a replacement that has yet to reach members of a group, nil if there is none.

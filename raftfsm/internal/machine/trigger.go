@@ -111,6 +111,10 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 		Key: c.Key, Group: c.Group, Actor: e.cmd.Actor, Note: e.cmd.Note, Trace: c.Trace, IsReplacement: c.Replace && e.follows(replaceReachesStarted),
 		KeysAreTemporary: c.TemporaryKey, MaxAttempts: c.MaxAttempts, Timeout: c.Timeout, PayloadIsImplied: c.PayloadIsImplied,
 	}
+	if e.bearing != 0 {
+		x.ChildOf = e.bearing
+		x.Holders = 1
+	}
 	e.noteIfWorkWaits(job, x)
 	return x
 }
@@ -328,7 +332,7 @@ func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) err
 	if e.lostItsNode(x) {
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if job.definition().EveryNode && !boundToNode(x) {
+	if job.definition().EveryNode && !boundToNode(x) && !isInWorkflow(x) {
 		return e.startOnEachNode(job, exec, x)
 	}
 	return e.applyOverlap(job, exec, x)

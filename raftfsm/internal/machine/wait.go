@@ -213,8 +213,10 @@ func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution,
 	}
 	x.ReadyAt = at
 	x.RecallAt = notRecalled // it is on no node now that could give it back
-	if err := e.putDue(readyEntry(job.id, exec, x), job.definitionOrNil()); err != nil {
-		return err
+	if at != store.Forever {
+		if err := e.putDue(readyEntry(job.id, exec, x), job.definitionOrNil()); err != nil {
+			return err
+		}
 	}
 	return e.enter(job, exec, x, waitsForReadyTime)
 }
@@ -362,8 +364,12 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 		}
 		return e.deleteFromQueue(heldEntry(job.id, exec, x))
 	case waitsForReadyTime:
+		due := readyEntry(job.id, exec, x)
 		x.Sleeping = false
-		return e.tx.DeleteDue(readyEntry(job.id, exec, x))
+		if x.Awaited != store.Awaited_AWAITED_NONE {
+			e.leaveWait(x)
+		}
+		return e.tx.DeleteDue(due)
 	case waitsAtKey, waitsForNode:
 		return e.dequeue(job, exec, x, state)
 	case onNode:

@@ -118,6 +118,12 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		job = b.Checkpoint.Job
 	case *command.Command_KeepPayload:
 		job = b.KeepPayload.Job
+	case *command.Command_Signal:
+		job = b.Signal.Job
+	case *command.Command_TimeOut:
+		job = b.TimeOut.Job
+	case *command.Command_AddChildren:
+		job = b.AddChildren.ChildJob
 	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_LimitJobs, *command.Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
 	case *command.Command_Raise:

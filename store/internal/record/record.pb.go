@@ -542,6 +542,56 @@ func (Wait) EnumDescriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{7}
 }
 
+// Awaited is what a wait is for. From feature level 10 on.
+type Awaited int32
+
+const (
+	Awaited_AWAITED_NONE     Awaited = 0
+	Awaited_AWAITED_SIGNAL   Awaited = 1
+	Awaited_AWAITED_CHILDREN Awaited = 2
+)
+
+// Enum value maps for Awaited.
+var (
+	Awaited_name = map[int32]string{
+		0: "AWAITED_NONE",
+		1: "AWAITED_SIGNAL",
+		2: "AWAITED_CHILDREN",
+	}
+	Awaited_value = map[string]int32{
+		"AWAITED_NONE":     0,
+		"AWAITED_SIGNAL":   1,
+		"AWAITED_CHILDREN": 2,
+	}
+)
+
+func (x Awaited) Enum() *Awaited {
+	p := new(Awaited)
+	*p = x
+	return p
+}
+
+func (x Awaited) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Awaited) Descriptor() protoreflect.EnumDescriptor {
+	return file_store_record_proto_enumTypes[8].Descriptor()
+}
+
+func (Awaited) Type() protoreflect.EnumType {
+	return &file_store_record_proto_enumTypes[8]
+}
+
+func (x Awaited) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Awaited.Descriptor instead.
+func (Awaited) EnumDescriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{8}
+}
+
 // Redriven says how an execution was last asked to run again. From feature level 10 on.
 type Redriven int32
 
@@ -576,11 +626,11 @@ func (x Redriven) String() string {
 }
 
 func (Redriven) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[8].Descriptor()
+	return file_store_record_proto_enumTypes[9].Descriptor()
 }
 
 func (Redriven) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[8]
+	return &file_store_record_proto_enumTypes[9]
 }
 
 func (x Redriven) Number() protoreflect.EnumNumber {
@@ -589,7 +639,7 @@ func (x Redriven) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Redriven.Descriptor instead.
 func (Redriven) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{8}
+	return file_store_record_proto_rawDescGZIP(), []int{9}
 }
 
 // Obligation says what it means if a due time, or a run after another job, does not take place. From feature level 8 on.
@@ -629,11 +679,11 @@ func (x Obligation) String() string {
 }
 
 func (Obligation) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[9].Descriptor()
+	return file_store_record_proto_enumTypes[10].Descriptor()
 }
 
 func (Obligation) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[9]
+	return &file_store_record_proto_enumTypes[10]
 }
 
 func (x Obligation) Number() protoreflect.EnumNumber {
@@ -642,7 +692,7 @@ func (x Obligation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Obligation.Descriptor instead.
 func (Obligation) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{9}
+	return file_store_record_proto_rawDescGZIP(), []int{10}
 }
 
 // NotableKind says what a Notable is about.
@@ -731,11 +781,11 @@ func (x NotableKind) String() string {
 }
 
 func (NotableKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[10].Descriptor()
+	return file_store_record_proto_enumTypes[11].Descriptor()
 }
 
 func (NotableKind) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[10]
+	return &file_store_record_proto_enumTypes[11]
 }
 
 func (x NotableKind) Number() protoreflect.EnumNumber {
@@ -744,7 +794,7 @@ func (x NotableKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotableKind.Descriptor instead.
 func (NotableKind) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{10}
+	return file_store_record_proto_rawDescGZIP(), []int{11}
 }
 
 // Changed says what happened to a job.
@@ -784,11 +834,11 @@ func (x Changed) String() string {
 }
 
 func (Changed) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[11].Descriptor()
+	return file_store_record_proto_enumTypes[12].Descriptor()
 }
 
 func (Changed) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[11]
+	return &file_store_record_proto_enumTypes[12]
 }
 
 func (x Changed) Number() protoreflect.EnumNumber {
@@ -797,7 +847,7 @@ func (x Changed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Changed.Descriptor instead.
 func (Changed) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{12}
 }
 
 // From feature level 6 on, each attempt on a node has a lock on its job, which the pages of locks/ list.
@@ -834,11 +884,11 @@ func (x LockMode) String() string {
 }
 
 func (LockMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[12].Descriptor()
+	return file_store_record_proto_enumTypes[13].Descriptor()
 }
 
 func (LockMode) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[12]
+	return &file_store_record_proto_enumTypes[13]
 }
 
 func (x LockMode) Number() protoreflect.EnumNumber {
@@ -847,7 +897,7 @@ func (x LockMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockMode.Descriptor instead.
 func (LockMode) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{12}
+	return file_store_record_proto_rawDescGZIP(), []int{13}
 }
 
 // Definition is a job as the program put it: everything that a version keeps.
@@ -1960,6 +2010,8 @@ type Schedule struct {
 	PauseKeepsOwed  bool        `protobuf:"varint,360,opt,name=pause_keeps_owed,json=pauseKeepsOwed,proto3" json:"pause_keeps_owed,omitempty"`    // owed due times wait for the end of the pause; otherwise it skips them
 	OwedKeptThrough int64       `protobuf:"varint,361,opt,name=owed_kept_through,json=owedKeptThrough,proto3" json:"owed_kept_through,omitempty"` // when the newest pause has ended, if that has kept them; otherwise 0
 	Pauses          []*JobPause `protobuf:"bytes,362,rep,name=pauses,proto3" json:"pauses,omitempty"`                                             // oldest first; empty while pause_actor, pause_note and pause_until tell all
+	HasHadParents   bool        `protobuf:"varint,371,opt,name=has_had_parents,json=hasHadParents,proto3" json:"has_had_parents,omitempty"`       // one of its executions has stored children
+	EndedChildren   uint64      `protobuf:"varint,370,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`         // ended executions with holders: kept/{job}/{EndedChild}
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2524,6 +2576,20 @@ func (x *Schedule) GetPauses() []*JobPause {
 		return x.Pauses
 	}
 	return nil
+}
+
+func (x *Schedule) GetHasHadParents() bool {
+	if x != nil {
+		return x.HasHadParents
+	}
+	return false
+}
+
+func (x *Schedule) GetEndedChildren() uint64 {
+	if x != nil {
+		return x.EndedChildren
+	}
+	return 0
 }
 
 // JobPause is one of several pauses that a job has at once.
@@ -3232,6 +3298,14 @@ type Execution struct {
 	PausedBefore     int64    `protobuf:"varint,313,opt,name=paused_before,json=pausedBefore,proto3" json:"paused_before,omitempty"`               // how long its job had been paused in all when first_start was last set or moved
 	Redriven         Redriven `protobuf:"varint,314,opt,name=redriven,proto3,enum=chronos.store.v1.Redriven" json:"redriven,omitempty"`
 	ContinuedFrom    string   `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // as in Finish; cleared when a newer success of its group takes its place
+	Awaited          Awaited  `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // what can end its sleep before ready_at
+	AwaitedName      string   `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
+	HasAwaits        bool     `protobuf:"varint,372,opt,name=has_awaits,json=hasAwaits,proto3" json:"has_awaits,omitempty"`       // awaits/{job}/{exec} exists
+	HasSignal        bool     `protobuf:"varint,373,opt,name=has_signal,json=hasSignal,proto3" json:"has_signal,omitempty"`       // it has accepted one
+	HasChildren      bool     `protobuf:"varint,374,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"` // it has stored a whole list of them
+	ChildOf          uint64   `protobuf:"varint,375,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`             // number of the list that has created it; 0 = none
+	Holders          uint64   `protobuf:"varint,376,opt,name=holders,proto3" json:"holders,omitempty"`                            // how many lists keep it from retention
+	Watcher          uint64   `protobuf:"varint,377,opt,name=watcher,proto3" json:"watcher,omitempty"`                            // number of the list that has last begun to wait for its end; 0 = none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4092,6 +4166,631 @@ func (x *Execution) GetContinuedFrom() string {
 	return ""
 }
 
+func (x *Execution) GetAwaited() Awaited {
+	if x != nil {
+		return x.Awaited
+	}
+	return Awaited_AWAITED_NONE
+}
+
+func (x *Execution) GetAwaitedName() string {
+	if x != nil {
+		return x.AwaitedName
+	}
+	return ""
+}
+
+func (x *Execution) GetHasAwaits() bool {
+	if x != nil {
+		return x.HasAwaits
+	}
+	return false
+}
+
+func (x *Execution) GetHasSignal() bool {
+	if x != nil {
+		return x.HasSignal
+	}
+	return false
+}
+
+func (x *Execution) GetHasChildren() bool {
+	if x != nil {
+		return x.HasChildren
+	}
+	return false
+}
+
+func (x *Execution) GetChildOf() uint64 {
+	if x != nil {
+		return x.ChildOf
+	}
+	return 0
+}
+
+func (x *Execution) GetHolders() uint64 {
+	if x != nil {
+		return x.Holders
+	}
+	return 0
+}
+
+func (x *Execution) GetWatcher() uint64 {
+	if x != nil {
+		return x.Watcher
+	}
+	return 0
+}
+
+// Awaits is the record awaits/{job}/{exec}. It lasts as long as the record of its execution. From feature level 10 on.
+type Awaits struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Signals       []*AwaitedSignal       `protobuf:"bytes,1,rep,name=signals,proto3" json:"signals,omitempty"`
+	Lists         []*AwaitedList         `protobuf:"bytes,2,rep,name=lists,proto3" json:"lists,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Awaits) Reset() {
+	*x = Awaits{}
+	mi := &file_store_record_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Awaits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Awaits) ProtoMessage() {}
+
+func (x *Awaits) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Awaits.ProtoReflect.Descriptor instead.
+func (*Awaits) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Awaits) GetSignals() []*AwaitedSignal {
+	if x != nil {
+		return x.Signals
+	}
+	return nil
+}
+
+func (x *Awaits) GetLists() []*AwaitedList {
+	if x != nil {
+		return x.Lists
+	}
+	return nil
+}
+
+// AwaitedSignal is a signal that has come, or that is awaited. Once accepted or timed_out is set, the other never is.
+type AwaitedSignal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Until         int64                  `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"` // the end of the wait; 0 = none has begun
+	Accepted      bool                   `protobuf:"varint,3,opt,name=accepted,proto3" json:"accepted,omitempty"`
+	TimedOut      bool                   `protobuf:"varint,4,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	Size          uint32                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"` // of the value in signals/{job}/{exec}/{name}; 0 = there is no such record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedSignal) Reset() {
+	*x = AwaitedSignal{}
+	mi := &file_store_record_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedSignal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedSignal) ProtoMessage() {}
+
+func (x *AwaitedSignal) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedSignal.ProtoReflect.Descriptor instead.
+func (*AwaitedSignal) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *AwaitedSignal) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AwaitedSignal) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *AwaitedSignal) GetAccepted() bool {
+	if x != nil {
+		return x.Accepted
+	}
+	return false
+}
+
+func (x *AwaitedSignal) GetTimedOut() bool {
+	if x != nil {
+		return x.TimedOut
+	}
+	return false
+}
+
+func (x *AwaitedSignal) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+// AwaitedList names a ChildList.
+type AwaitedList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // "" = it is from before a redrive that has started over
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedList) Reset() {
+	*x = AwaitedList{}
+	mi := &file_store_record_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedList) ProtoMessage() {}
+
+func (x *AwaitedList) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedList.ProtoReflect.Descriptor instead.
+func (*AwaitedList) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *AwaitedList) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AwaitedList) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+// ChildList is the record childlists/{number}: the children of one wait. From feature level 10 on.
+type ChildList struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Job    string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`       // of the children
+	Parent string                 `protobuf:"bytes,2,opt,name=parent,proto3" json:"parent,omitempty"` // the ID of its execution; "" once that is removed
+	Name   string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Depth  uint32                 `protobuf:"varint,4,opt,name=depth,proto3" json:"depth,omitempty"` // 1 unless the parent is a child, too
+	// For an erasure, which may come after retention has removed the parent and its ancestors.
+	AncestorJobs   []string `protobuf:"bytes,5,rep,name=ancestor_jobs,json=ancestorJobs,proto3" json:"ancestor_jobs,omitempty"`
+	AncestorGroups [][]byte `protobuf:"bytes,6,rep,name=ancestor_groups,json=ancestorGroups,proto3" json:"ancestor_groups,omitempty"` // hashes
+	Erased         bool     `protobuf:"varint,7,opt,name=erased,proto3" json:"erased,omitempty"`
+	// The triggers wait in unborn/{number}/{part}, from first_part to before end_part.
+	Token       uint64 `protobuf:"varint,10,opt,name=token,proto3" json:"token,omitempty"` // of the attempt that adds them
+	FirstPart   uint32 `protobuf:"varint,11,opt,name=first_part,json=firstPart,proto3" json:"first_part,omitempty"`
+	EndPart     uint32 `protobuf:"varint,12,opt,name=end_part,json=endPart,proto3" json:"end_part,omitempty"`
+	TakenOfPart uint32 `protobuf:"varint,13,opt,name=taken_of_part,json=takenOfPart,proto3" json:"taken_of_part,omitempty"` // how many triggers of first_part are carried out
+	Sealed      bool   `protobuf:"varint,14,opt,name=sealed,proto3" json:"sealed,omitempty"`                                // all parts have come
+	Stopped     bool   `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`                              // the other triggers wait for a redrive of the parent
+	// Its records in children/.
+	Own           uint64 `protobuf:"varint,20,opt,name=own,proto3" json:"own,omitempty"`
+	Others        uint64 `protobuf:"varint,21,opt,name=others,proto3" json:"others,omitempty"`
+	Refused       uint64 `protobuf:"varint,22,opt,name=refused,proto3" json:"refused,omitempty"` // triggers that have led to no execution
+	Count         *Pass  `protobuf:"bytes,30,opt,name=count,proto3" json:"count,omitempty"`
+	Counted       bool   `protobuf:"varint,31,opt,name=counted,proto3" json:"counted,omitempty"`
+	CountedAfter  int32  `protobuf:"varint,32,opt,name=counted_after,json=countedAfter,proto3" json:"counted_after,omitempty"` // attempts_before_redrive of the parent when it has asked for the count
+	Succeeded     uint64 `protobuf:"varint,33,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	Failed        uint64 `protobuf:"varint,34,opt,name=failed,proto3" json:"failed,omitempty"`
+	HasWaited     bool   `protobuf:"varint,35,opt,name=has_waited,json=hasWaited,proto3" json:"has_waited,omitempty"`       // in this pass of the count
+	Watches       bool   `protobuf:"varint,36,opt,name=watches,proto3" json:"watches,omitempty"`                            // the count waits for the end of a child
+	NextWatcher   uint64 `protobuf:"varint,37,opt,name=next_watcher,json=nextWatcher,proto3" json:"next_watcher,omitempty"` // the list that has begun to wait for the same child before this one
+	Cancel        *Pass  `protobuf:"bytes,40,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	Release       *Pass  `protobuf:"bytes,41,opt,name=release,proto3" json:"release,omitempty"`
+	Released      bool   `protobuf:"varint,42,opt,name=released,proto3" json:"released,omitempty"`        // its parent needs no children any more; they are held until the pass has come
+	Forget        *Pass  `protobuf:"bytes,44,opt,name=forget,proto3" json:"forget,omitempty"`             // of the members that are not its own, once it has no parent
+	DueAt         int64  `protobuf:"varint,43,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"` // in the due index; 0 = it is not there
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChildList) Reset() {
+	*x = ChildList{}
+	mi := &file_store_record_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChildList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChildList) ProtoMessage() {}
+
+func (x *ChildList) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChildList.ProtoReflect.Descriptor instead.
+func (*ChildList) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ChildList) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ChildList) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+func (x *ChildList) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChildList) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
+func (x *ChildList) GetAncestorJobs() []string {
+	if x != nil {
+		return x.AncestorJobs
+	}
+	return nil
+}
+
+func (x *ChildList) GetAncestorGroups() [][]byte {
+	if x != nil {
+		return x.AncestorGroups
+	}
+	return nil
+}
+
+func (x *ChildList) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
+func (x *ChildList) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ChildList) GetFirstPart() uint32 {
+	if x != nil {
+		return x.FirstPart
+	}
+	return 0
+}
+
+func (x *ChildList) GetEndPart() uint32 {
+	if x != nil {
+		return x.EndPart
+	}
+	return 0
+}
+
+func (x *ChildList) GetTakenOfPart() uint32 {
+	if x != nil {
+		return x.TakenOfPart
+	}
+	return 0
+}
+
+func (x *ChildList) GetSealed() bool {
+	if x != nil {
+		return x.Sealed
+	}
+	return false
+}
+
+func (x *ChildList) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *ChildList) GetOwn() uint64 {
+	if x != nil {
+		return x.Own
+	}
+	return 0
+}
+
+func (x *ChildList) GetOthers() uint64 {
+	if x != nil {
+		return x.Others
+	}
+	return 0
+}
+
+func (x *ChildList) GetRefused() uint64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+func (x *ChildList) GetCount() *Pass {
+	if x != nil {
+		return x.Count
+	}
+	return nil
+}
+
+func (x *ChildList) GetCounted() bool {
+	if x != nil {
+		return x.Counted
+	}
+	return false
+}
+
+func (x *ChildList) GetCountedAfter() int32 {
+	if x != nil {
+		return x.CountedAfter
+	}
+	return 0
+}
+
+func (x *ChildList) GetSucceeded() uint64 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *ChildList) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *ChildList) GetHasWaited() bool {
+	if x != nil {
+		return x.HasWaited
+	}
+	return false
+}
+
+func (x *ChildList) GetWatches() bool {
+	if x != nil {
+		return x.Watches
+	}
+	return false
+}
+
+func (x *ChildList) GetNextWatcher() uint64 {
+	if x != nil {
+		return x.NextWatcher
+	}
+	return 0
+}
+
+func (x *ChildList) GetCancel() *Pass {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
+}
+
+func (x *ChildList) GetRelease() *Pass {
+	if x != nil {
+		return x.Release
+	}
+	return nil
+}
+
+func (x *ChildList) GetReleased() bool {
+	if x != nil {
+		return x.Released
+	}
+	return false
+}
+
+func (x *ChildList) GetForget() *Pass {
+	if x != nil {
+		return x.Forget
+	}
+	return nil
+}
+
+func (x *ChildList) GetDueAt() int64 {
+	if x != nil {
+		return x.DueAt
+	}
+	return 0
+}
+
+// Pass is work on all children of a list that has yet to be finished.
+type Pass struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`   // execution key
+	Actor         string                 `protobuf:"bytes,2,opt,name=actor,proto3" json:"actor,omitempty"` // of a cancel
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pass) Reset() {
+	*x = Pass{}
+	mi := &file_store_record_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pass) ProtoMessage() {}
+
+func (x *Pass) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pass.ProtoReflect.Descriptor instead.
+func (*Pass) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Pass) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Pass) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// Child is the record children/{number}/{exec}: a member of a ChildList. From feature level 10 on.
+type Child struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Own           bool                   `protobuf:"varint,1,opt,name=own,proto3" json:"own,omitempty"`             // the list has created the execution, and that still has its record
+	Times         uint32                 `protobuf:"varint,2,opt,name=times,proto3" json:"times,omitempty"`         // how many triggers of the list have led to it
+	Succeeded     bool                   `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"` // for an execution without a record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Child) Reset() {
+	*x = Child{}
+	mi := &file_store_record_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Child) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Child) ProtoMessage() {}
+
+func (x *Child) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Child.ProtoReflect.Descriptor instead.
+func (*Child) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Child) GetOwn() bool {
+	if x != nil {
+		return x.Own
+	}
+	return false
+}
+
+func (x *Child) GetTimes() uint32 {
+	if x != nil {
+		return x.Times
+	}
+	return 0
+}
+
+func (x *Child) GetSucceeded() bool {
+	if x != nil {
+		return x.Succeeded
+	}
+	return false
+}
+
 // Trace is a W3C trace context. From feature level 6 on.
 type Trace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4103,7 +4802,7 @@ type Trace struct {
 
 func (x *Trace) Reset() {
 	*x = Trace{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4814,7 @@ func (x *Trace) String() string {
 func (*Trace) ProtoMessage() {}
 
 func (x *Trace) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4827,7 @@ func (x *Trace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trace.ProtoReflect.Descriptor instead.
 func (*Trace) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Trace) GetParent() string {
@@ -4162,7 +4861,7 @@ type GroupPause struct {
 
 func (x *GroupPause) Reset() {
 	*x = GroupPause{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4174,7 +4873,7 @@ func (x *GroupPause) String() string {
 func (*GroupPause) ProtoMessage() {}
 
 func (x *GroupPause) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4187,7 +4886,7 @@ func (x *GroupPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupPause.ProtoReflect.Descriptor instead.
 func (*GroupPause) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GroupPause) GetNumber() uint64 {
@@ -4261,7 +4960,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4273,7 +4972,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4286,7 +4985,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Group) GetActive() uint64 {
@@ -4390,7 +5089,7 @@ type GroupSweep struct {
 
 func (x *GroupSweep) Reset() {
 	*x = GroupSweep{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4402,7 +5101,7 @@ func (x *GroupSweep) String() string {
 func (*GroupSweep) ProtoMessage() {}
 
 func (x *GroupSweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4415,7 +5114,7 @@ func (x *GroupSweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
 func (*GroupSweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GroupSweep) GetBelow() uint64 {
@@ -4491,7 +5190,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +5202,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +5215,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -4635,7 +5334,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4647,7 +5346,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4660,7 +5359,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Payload) GetData() []byte {
@@ -4682,7 +5381,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4694,7 +5393,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4707,7 +5406,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -4741,7 +5440,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4753,7 +5452,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4766,7 +5465,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -4791,7 +5490,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4803,7 +5502,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4816,7 +5515,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -4873,7 +5572,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +5584,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +5597,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -4977,7 +5676,7 @@ type Steps struct {
 
 func (x *Steps) Reset() {
 	*x = Steps{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4989,7 +5688,7 @@ func (x *Steps) String() string {
 func (*Steps) ProtoMessage() {}
 
 func (x *Steps) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5002,7 +5701,7 @@ func (x *Steps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steps.ProtoReflect.Descriptor instead.
 func (*Steps) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Steps) GetList() []*Step {
@@ -5044,7 +5743,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5056,7 +5755,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5069,7 +5768,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StepChange) GetStep() *Step {
@@ -5101,7 +5800,7 @@ type OwnFailure struct {
 
 func (x *OwnFailure) Reset() {
 	*x = OwnFailure{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5812,7 @@ func (x *OwnFailure) String() string {
 func (*OwnFailure) ProtoMessage() {}
 
 func (x *OwnFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5825,7 @@ func (x *OwnFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
 func (*OwnFailure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OwnFailure) GetAttempt() int32 {
@@ -5175,18 +5874,19 @@ func (x *OwnFailure) GetNumbersVary() bool {
 type Step struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`        // when the step ended, or the sleep began
-	Result        []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // of a step: JSON
-	Until         int64                  `protobuf:"varint,4,opt,name=until,proto3" json:"until,omitempty"`  // of a sleep: its end; 0 = it is a step
-	Over          bool                   `protobuf:"varint,5,opt,name=over,proto3" json:"over,omitempty"`    // of a sleep: an attempt has passed it
-	Error         *StepError             `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`   // of a step that has failed for good
+	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`                                         // when the step ended, or the sleep began
+	Result        []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`                                  // of a step: JSON
+	Until         int64                  `protobuf:"varint,4,opt,name=until,proto3" json:"until,omitempty"`                                   // of a sleep: its end; 0 = it is a step
+	Over          bool                   `protobuf:"varint,5,opt,name=over,proto3" json:"over,omitempty"`                                     // of a sleep: an attempt has passed it
+	Error         *StepError             `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`                                    // of a step that has failed for good
+	Awaited       Awaited                `protobuf:"varint,7,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"` // of a sleep that is a wait. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5198,7 +5898,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5211,7 +5911,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Step) GetName() string {
@@ -5256,6 +5956,13 @@ func (x *Step) GetError() *StepError {
 	return nil
 }
 
+func (x *Step) GetAwaited() Awaited {
+	if x != nil {
+		return x.Awaited
+	}
+	return Awaited_AWAITED_NONE
+}
+
 // StepError is the error of a step that is permanent, or that a sleep has made final.
 type StepError struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5272,7 +5979,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5284,7 +5991,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5297,7 +6004,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StepError) GetText() string {
@@ -5362,7 +6069,7 @@ type ErrorValue struct {
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5374,7 +6081,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5387,7 +6094,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -5429,7 +6136,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5441,7 +6148,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5454,7 +6161,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -5475,7 +6182,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5487,7 +6194,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5500,7 +6207,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -5531,7 +6238,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5543,7 +6250,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5556,7 +6263,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -5608,7 +6315,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5620,7 +6327,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5633,7 +6340,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -5676,7 +6383,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5688,7 +6395,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5701,7 +6408,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -5744,7 +6451,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5756,7 +6463,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5769,7 +6476,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -5896,7 +6603,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5908,7 +6615,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5921,7 +6628,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -5961,7 +6668,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6680,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6693,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -6043,7 +6750,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6055,7 +6762,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6068,7 +6775,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -6103,7 +6810,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6115,7 +6822,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6128,7 +6835,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -6159,7 +6866,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6878,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6891,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -6225,7 +6932,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6237,7 +6944,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6250,7 +6957,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -6316,7 +7023,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6328,7 +7035,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6341,7 +7048,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -6391,7 +7098,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6403,7 +7110,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6416,7 +7123,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Kind) GetName() string {
@@ -6450,7 +7157,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6462,7 +7169,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6475,7 +7182,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -6503,7 +7210,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6515,7 +7222,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6528,7 +7235,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -6607,7 +7314,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +7326,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +7339,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -6674,7 +7381,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6686,7 +7393,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6699,7 +7406,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -6732,7 +7439,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +7451,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +7464,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -6807,7 +7514,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +7526,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +7539,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -6867,7 +7574,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7586,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7599,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Started) GetLast() int64 {
@@ -6923,7 +7630,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6935,7 +7642,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6948,7 +7655,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -6985,7 +7692,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6997,7 +7704,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7010,7 +7717,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -7056,7 +7763,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7068,7 +7775,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7081,7 +7788,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Parent) GetJob() string {
@@ -7189,7 +7896,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7201,7 +7908,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7214,7 +7921,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Lock) GetExecution() string {
@@ -7260,7 +7967,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7272,7 +7979,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7285,7 +7992,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Held) GetNode() string {
@@ -7336,7 +8043,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7348,7 +8055,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7361,7 +8068,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -7397,7 +8104,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7409,7 +8116,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7422,7 +8129,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -7466,7 +8173,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7478,7 +8185,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7491,7 +8198,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Active) GetNode() string {
@@ -7580,7 +8287,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7592,7 +8299,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7605,7 +8312,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -7723,7 +8430,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7735,7 +8442,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7748,7 +8455,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -7818,7 +8525,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7830,7 +8537,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7843,7 +8550,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -7872,7 +8579,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7884,7 +8591,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7897,7 +8604,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Failing) GetHandler() string {
@@ -7941,7 +8648,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7953,7 +8660,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7966,7 +8673,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -8050,7 +8757,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8062,7 +8769,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8075,7 +8782,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -8103,7 +8810,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8115,7 +8822,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8128,7 +8835,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -8149,7 +8856,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8161,7 +8868,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8174,7 +8881,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -8202,7 +8909,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8214,7 +8921,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8227,7 +8934,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Reference) GetExecution() string {
@@ -8254,7 +8961,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8266,7 +8973,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8279,7 +8986,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Fence) GetSequence() uint64 {
@@ -8306,7 +9013,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8318,7 +9025,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8331,7 +9038,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Backup) GetLogId() string {
@@ -8402,7 +9109,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8414,7 +9121,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8427,7 +9134,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{72}
+	return file_store_record_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -8458,7 +9165,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8470,7 +9177,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8483,7 +9190,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{73}
+	return file_store_record_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -8526,7 +9233,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8538,7 +9245,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8551,7 +9258,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{74}
+	return file_store_record_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -8588,7 +9295,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8600,7 +9307,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8613,7 +9320,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{75}
+	return file_store_record_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -8705,7 +9412,7 @@ type Retention struct {
 
 func (x *Retention) Reset() {
 	*x = Retention{}
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8717,7 +9424,7 @@ func (x *Retention) String() string {
 func (*Retention) ProtoMessage() {}
 
 func (x *Retention) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8730,7 +9437,7 @@ func (x *Retention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retention.ProtoReflect.Descriptor instead.
 func (*Retention) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{76}
+	return file_store_record_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Retention) GetAge() int64 {
@@ -8756,7 +9463,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8768,7 +9475,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8781,7 +9488,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{77}
+	return file_store_record_proto_rawDescGZIP(), []int{83}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -8803,7 +9510,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[78]
+	mi := &file_store_record_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8815,7 +9522,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[78]
+	mi := &file_store_record_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8828,7 +9535,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{78}
+	return file_store_record_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Loading) GetId() []byte {
@@ -8903,13 +9610,14 @@ type BareKey struct {
 	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	GroupHash     []byte                 `protobuf:"bytes,5,opt,name=group_hash,json=groupHash,proto3" json:"group_hash,omitempty"` // for an erasure
 	HadOutput     bool                   `protobuf:"varint,6,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"`
+	Signals       [][]byte               `protobuf:"bytes,7,rep,name=signals,proto3" json:"signals,omitempty"` // the hashes of the names that it has accepted. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[79]
+	mi := &file_store_record_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8921,7 +9629,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[79]
+	mi := &file_store_record_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8934,7 +9642,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{79}
+	return file_store_record_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -8977,6 +9685,13 @@ func (x *BareKey) GetHadOutput() bool {
 		return x.HadOutput
 	}
 	return false
+}
+
+func (x *BareKey) GetSignals() [][]byte {
+	if x != nil {
+		return x.Signals
+	}
+	return nil
 }
 
 var File_store_record_proto protoreflect.FileDescriptor
@@ -9109,7 +9824,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xa6\x16\n" +
+	"definition\"\xf7\x16\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9203,7 +9918,9 @@ const file_store_record_proto_rawDesc = "" +
 	"paused_for\x18\xb6\x02 \x01(\x03R\tpausedFor\x12)\n" +
 	"\x10pause_keeps_owed\x18\xe8\x02 \x01(\bR\x0epauseKeepsOwed\x12+\n" +
 	"\x11owed_kept_through\x18\xe9\x02 \x01(\x03R\x0fowedKeptThrough\x123\n" +
-	"\x06pauses\x18\xea\x02 \x03(\v2\x1a.chronos.store.v1.JobPauseR\x06pausesJ\x04\bF\x10G\"k\n" +
+	"\x06pauses\x18\xea\x02 \x03(\v2\x1a.chronos.store.v1.JobPauseR\x06pauses\x12'\n" +
+	"\x0fhas_had_parents\x18\xf3\x02 \x01(\bR\rhasHadParents\x12&\n" +
+	"\x0eended_children\x18\xf2\x02 \x01(\x04R\rendedChildrenJ\x04\bF\x10G\"k\n" +
 	"\bJobPause\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x14\n" +
@@ -9260,7 +9977,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xee \n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xfe\"\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9409,7 +10126,69 @@ const file_store_record_proto_rawDesc = "" +
 	"gaveUpTurn\x12$\n" +
 	"\rpaused_before\x18\xb9\x02 \x01(\x03R\fpausedBefore\x127\n" +
 	"\bredriven\x18\xba\x02 \x01(\x0e2\x1a.chronos.store.v1.RedrivenR\bredriven\x12&\n" +
-	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\"5\n" +
+	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\x124\n" +
+	"\aawaited\x18\xf2\x02 \x01(\x0e2\x19.chronos.store.v1.AwaitedR\aawaited\x12\"\n" +
+	"\fawaited_name\x18\xf3\x02 \x01(\tR\vawaitedName\x12\x1e\n" +
+	"\n" +
+	"has_awaits\x18\xf4\x02 \x01(\bR\thasAwaits\x12\x1e\n" +
+	"\n" +
+	"has_signal\x18\xf5\x02 \x01(\bR\thasSignal\x12\"\n" +
+	"\fhas_children\x18\xf6\x02 \x01(\bR\vhasChildren\x12\x1a\n" +
+	"\bchild_of\x18\xf7\x02 \x01(\x04R\achildOf\x12\x19\n" +
+	"\aholders\x18\xf8\x02 \x01(\x04R\aholders\x12\x19\n" +
+	"\awatcher\x18\xf9\x02 \x01(\x04R\awatcher\"x\n" +
+	"\x06Awaits\x129\n" +
+	"\asignals\x18\x01 \x03(\v2\x1f.chronos.store.v1.AwaitedSignalR\asignals\x123\n" +
+	"\x05lists\x18\x02 \x03(\v2\x1d.chronos.store.v1.AwaitedListR\x05lists\"\x86\x01\n" +
+	"\rAwaitedSignal\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x1a\n" +
+	"\baccepted\x18\x03 \x01(\bR\baccepted\x12\x1b\n" +
+	"\ttimed_out\x18\x04 \x01(\bR\btimedOut\x12\x12\n" +
+	"\x04size\x18\x05 \x01(\rR\x04size\"9\n" +
+	"\vAwaitedList\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xf3\x06\n" +
+	"\tChildList\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
+	"\x06parent\x18\x02 \x01(\tR\x06parent\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05depth\x18\x04 \x01(\rR\x05depth\x12#\n" +
+	"\rancestor_jobs\x18\x05 \x03(\tR\fancestorJobs\x12'\n" +
+	"\x0fancestor_groups\x18\x06 \x03(\fR\x0eancestorGroups\x12\x16\n" +
+	"\x06erased\x18\a \x01(\bR\x06erased\x12\x14\n" +
+	"\x05token\x18\n" +
+	" \x01(\x04R\x05token\x12\x1d\n" +
+	"\n" +
+	"first_part\x18\v \x01(\rR\tfirstPart\x12\x19\n" +
+	"\bend_part\x18\f \x01(\rR\aendPart\x12\"\n" +
+	"\rtaken_of_part\x18\r \x01(\rR\vtakenOfPart\x12\x16\n" +
+	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x18\n" +
+	"\astopped\x18\x0f \x01(\bR\astopped\x12\x10\n" +
+	"\x03own\x18\x14 \x01(\x04R\x03own\x12\x16\n" +
+	"\x06others\x18\x15 \x01(\x04R\x06others\x12\x18\n" +
+	"\arefused\x18\x16 \x01(\x04R\arefused\x12,\n" +
+	"\x05count\x18\x1e \x01(\v2\x16.chronos.store.v1.PassR\x05count\x12\x18\n" +
+	"\acounted\x18\x1f \x01(\bR\acounted\x12#\n" +
+	"\rcounted_after\x18  \x01(\x05R\fcountedAfter\x12\x1c\n" +
+	"\tsucceeded\x18! \x01(\x04R\tsucceeded\x12\x16\n" +
+	"\x06failed\x18\" \x01(\x04R\x06failed\x12\x1d\n" +
+	"\n" +
+	"has_waited\x18# \x01(\bR\thasWaited\x12\x18\n" +
+	"\awatches\x18$ \x01(\bR\awatches\x12!\n" +
+	"\fnext_watcher\x18% \x01(\x04R\vnextWatcher\x12.\n" +
+	"\x06cancel\x18( \x01(\v2\x16.chronos.store.v1.PassR\x06cancel\x120\n" +
+	"\arelease\x18) \x01(\v2\x16.chronos.store.v1.PassR\arelease\x12\x1a\n" +
+	"\breleased\x18* \x01(\bR\breleased\x12.\n" +
+	"\x06forget\x18, \x01(\v2\x16.chronos.store.v1.PassR\x06forget\x12\x15\n" +
+	"\x06due_at\x18+ \x01(\x03R\x05dueAt\"0\n" +
+	"\x04Pass\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x14\n" +
+	"\x05actor\x18\x02 \x01(\tR\x05actor\"M\n" +
+	"\x05Child\x12\x10\n" +
+	"\x03own\x18\x01 \x01(\bR\x03own\x12\x14\n" +
+	"\x05times\x18\x02 \x01(\rR\x05times\x12\x1c\n" +
+	"\tsucceeded\x18\x03 \x01(\bR\tsucceeded\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\xb0\x01\n" +
@@ -9513,14 +10292,15 @@ const file_store_record_proto_rawDesc = "" +
 	"\trepeating\x18\x03 \x01(\bR\trepeating\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x1a\n" +
 	"\bfinished\x18\x05 \x01(\x05R\bfinished\x12!\n" +
-	"\fnumbers_vary\x18\x06 \x01(\bR\vnumbersVary\"\x9f\x01\n" +
+	"\fnumbers_vary\x18\x06 \x01(\bR\vnumbersVary\"\xd4\x01\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x16\n" +
 	"\x06result\x18\x03 \x01(\fR\x06result\x12\x14\n" +
 	"\x05until\x18\x04 \x01(\x03R\x05until\x12\x12\n" +
 	"\x04over\x18\x05 \x01(\bR\x04over\x121\n" +
-	"\x05error\x18\x06 \x01(\v2\x1b.chronos.store.v1.StepErrorR\x05error\"\xda\x01\n" +
+	"\x05error\x18\x06 \x01(\v2\x1b.chronos.store.v1.StepErrorR\x05error\x123\n" +
+	"\aawaited\x18\a \x01(\x0e2\x19.chronos.store.v1.AwaitedR\aawaited\"\xda\x01\n" +
 	"\tStepError\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\"\n" +
 	"\ffingerprints\x18\x02 \x03(\x06R\ffingerprints\x124\n" +
@@ -9818,7 +10598,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"removed_to\x18\a \x01(\fR\tremovedTo\x12\x16\n" +
 	"\x06blocks\x18\b \x01(\x04R\x06blocks\x12\x1b\n" +
-	"\tstaged_to\x18\t \x01(\fR\bstagedTo\"\xb4\x01\n" +
+	"\tstaged_to\x18\t \x01(\fR\bstagedTo\"\xce\x01\n" +
 	"\aBareKey\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x19\n" +
 	"\bended_at\x18\x02 \x01(\x03R\aendedAt\x12\x1c\n" +
@@ -9829,7 +10609,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"group_hash\x18\x05 \x01(\fR\tgroupHash\x12\x1d\n" +
 	"\n" +
-	"had_output\x18\x06 \x01(\bR\thadOutput*@\n" +
+	"had_output\x18\x06 \x01(\bR\thadOutput\x12\x18\n" +
+	"\asignals\x18\a \x03(\fR\asignals*@\n" +
 	"\x06Ending\x12\x12\n" +
 	"\x0eENDING_SUCCESS\x10\x00\x12\x12\n" +
 	"\x0eENDING_FAILURE\x10\x01\x12\x0e\n" +
@@ -9905,7 +10686,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*G\n" +
+	"\rWAIT_ASSIGNED\x10\x04*E\n" +
+	"\aAwaited\x12\x10\n" +
+	"\fAWAITED_NONE\x10\x00\x12\x12\n" +
+	"\x0eAWAITED_SIGNAL\x10\x01\x12\x14\n" +
+	"\x10AWAITED_CHILDREN\x10\x02*G\n" +
 	"\bRedriven\x12\x11\n" +
 	"\rREDRIVEN_NONE\x10\x00\x12\x12\n" +
 	"\x0eREDRIVEN_BY_ID\x10\x01\x12\x14\n" +
@@ -9960,8 +10745,8 @@ func file_store_record_proto_rawDescGZIP() []byte {
 	return file_store_record_proto_rawDescData
 }
 
-var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
+var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -9971,167 +10756,182 @@ var file_store_record_proto_goTypes = []any{
 	(Reason)(0),           // 5: chronos.store.v1.Reason
 	(Origin)(0),           // 6: chronos.store.v1.Origin
 	(Wait)(0),             // 7: chronos.store.v1.Wait
-	(Redriven)(0),         // 8: chronos.store.v1.Redriven
-	(Obligation)(0),       // 9: chronos.store.v1.Obligation
-	(NotableKind)(0),      // 10: chronos.store.v1.NotableKind
-	(Changed)(0),          // 11: chronos.store.v1.Changed
-	(LockMode)(0),         // 12: chronos.store.v1.LockMode
-	(*Definition)(nil),    // 13: chronos.store.v1.Definition
-	(*Follow)(nil),        // 14: chronos.store.v1.Follow
-	(*Label)(nil),         // 15: chronos.store.v1.Label
-	(*Webhook)(nil),       // 16: chronos.store.v1.Webhook
-	(*Header)(nil),        // 17: chronos.store.v1.Header
-	(*Retry)(nil),         // 18: chronos.store.v1.Retry
-	(*Job)(nil),           // 19: chronos.store.v1.Job
-	(*Version)(nil),       // 20: chronos.store.v1.Version
-	(*Schedule)(nil),      // 21: chronos.store.v1.Schedule
-	(*JobPause)(nil),      // 22: chronos.store.v1.JobPause
-	(*GroupSchedule)(nil), // 23: chronos.store.v1.GroupSchedule
-	(*Lapse)(nil),         // 24: chronos.store.v1.Lapse
-	(*Holiday)(nil),       // 25: chronos.store.v1.Holiday
-	(*Timing)(nil),        // 26: chronos.store.v1.Timing
-	(*BackfillCount)(nil), // 27: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 28: chronos.store.v1.Execution
-	(*Trace)(nil),         // 29: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 30: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 31: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 32: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 33: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 34: chronos.store.v1.Payload
-	(*Progress)(nil),      // 35: chronos.store.v1.Progress
-	(*Logs)(nil),          // 36: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 37: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 38: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 39: chronos.store.v1.Steps
-	(*StepChange)(nil),    // 40: chronos.store.v1.StepChange
-	(*OwnFailure)(nil),    // 41: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 42: chronos.store.v1.Step
-	(*StepError)(nil),     // 43: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 44: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 45: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 46: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 47: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 48: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 49: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 50: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 51: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 52: chronos.store.v1.Pruned
-	(*Events)(nil),        // 53: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 54: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 55: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 56: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 57: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 58: chronos.store.v1.Kind
-	(*Counts)(nil),        // 59: chronos.store.v1.Counts
-	(*Activity)(nil),      // 60: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 61: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 62: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 63: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 64: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 65: chronos.store.v1.Started
-	(*Follower)(nil),      // 66: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 67: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 68: chronos.store.v1.Parent
-	(*Lock)(nil),          // 69: chronos.store.v1.Lock
-	(*Held)(nil),          // 70: chronos.store.v1.Held
-	(*Sweep)(nil),         // 71: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 72: chronos.store.v1.Replacement
-	(*Active)(nil),        // 73: chronos.store.v1.Active
-	(*Session)(nil),       // 74: chronos.store.v1.Session
-	(*Trial)(nil),         // 75: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 76: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 77: chronos.store.v1.Failing
-	(*Applied)(nil),       // 78: chronos.store.v1.Applied
-	(*Format)(nil),        // 79: chronos.store.v1.Format
-	(*Answers)(nil),       // 80: chronos.store.v1.Answers
-	(*Answer)(nil),        // 81: chronos.store.v1.Answer
-	(*Reference)(nil),     // 82: chronos.store.v1.Reference
-	(*Fence)(nil),         // 83: chronos.store.v1.Fence
-	(*Backup)(nil),        // 84: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 85: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 86: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 87: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 88: chronos.store.v1.Restored
-	(*Retention)(nil),     // 89: chronos.store.v1.Retention
-	(*Opaque)(nil),        // 90: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 91: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 92: chronos.store.v1.BareKey
+	(Awaited)(0),          // 8: chronos.store.v1.Awaited
+	(Redriven)(0),         // 9: chronos.store.v1.Redriven
+	(Obligation)(0),       // 10: chronos.store.v1.Obligation
+	(NotableKind)(0),      // 11: chronos.store.v1.NotableKind
+	(Changed)(0),          // 12: chronos.store.v1.Changed
+	(LockMode)(0),         // 13: chronos.store.v1.LockMode
+	(*Definition)(nil),    // 14: chronos.store.v1.Definition
+	(*Follow)(nil),        // 15: chronos.store.v1.Follow
+	(*Label)(nil),         // 16: chronos.store.v1.Label
+	(*Webhook)(nil),       // 17: chronos.store.v1.Webhook
+	(*Header)(nil),        // 18: chronos.store.v1.Header
+	(*Retry)(nil),         // 19: chronos.store.v1.Retry
+	(*Job)(nil),           // 20: chronos.store.v1.Job
+	(*Version)(nil),       // 21: chronos.store.v1.Version
+	(*Schedule)(nil),      // 22: chronos.store.v1.Schedule
+	(*JobPause)(nil),      // 23: chronos.store.v1.JobPause
+	(*GroupSchedule)(nil), // 24: chronos.store.v1.GroupSchedule
+	(*Lapse)(nil),         // 25: chronos.store.v1.Lapse
+	(*Holiday)(nil),       // 26: chronos.store.v1.Holiday
+	(*Timing)(nil),        // 27: chronos.store.v1.Timing
+	(*BackfillCount)(nil), // 28: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 29: chronos.store.v1.Execution
+	(*Awaits)(nil),        // 30: chronos.store.v1.Awaits
+	(*AwaitedSignal)(nil), // 31: chronos.store.v1.AwaitedSignal
+	(*AwaitedList)(nil),   // 32: chronos.store.v1.AwaitedList
+	(*ChildList)(nil),     // 33: chronos.store.v1.ChildList
+	(*Pass)(nil),          // 34: chronos.store.v1.Pass
+	(*Child)(nil),         // 35: chronos.store.v1.Child
+	(*Trace)(nil),         // 36: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 37: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 38: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 39: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 40: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 41: chronos.store.v1.Payload
+	(*Progress)(nil),      // 42: chronos.store.v1.Progress
+	(*Logs)(nil),          // 43: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 44: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 45: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 46: chronos.store.v1.Steps
+	(*StepChange)(nil),    // 47: chronos.store.v1.StepChange
+	(*OwnFailure)(nil),    // 48: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 49: chronos.store.v1.Step
+	(*StepError)(nil),     // 50: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 51: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 52: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 53: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 54: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 55: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 56: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 57: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 58: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 59: chronos.store.v1.Pruned
+	(*Events)(nil),        // 60: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 61: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 62: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 63: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 64: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 65: chronos.store.v1.Kind
+	(*Counts)(nil),        // 66: chronos.store.v1.Counts
+	(*Activity)(nil),      // 67: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 68: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 69: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 70: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 71: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 72: chronos.store.v1.Started
+	(*Follower)(nil),      // 73: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 74: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 75: chronos.store.v1.Parent
+	(*Lock)(nil),          // 76: chronos.store.v1.Lock
+	(*Held)(nil),          // 77: chronos.store.v1.Held
+	(*Sweep)(nil),         // 78: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 79: chronos.store.v1.Replacement
+	(*Active)(nil),        // 80: chronos.store.v1.Active
+	(*Session)(nil),       // 81: chronos.store.v1.Session
+	(*Trial)(nil),         // 82: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 83: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 84: chronos.store.v1.Failing
+	(*Applied)(nil),       // 85: chronos.store.v1.Applied
+	(*Format)(nil),        // 86: chronos.store.v1.Format
+	(*Answers)(nil),       // 87: chronos.store.v1.Answers
+	(*Answer)(nil),        // 88: chronos.store.v1.Answer
+	(*Reference)(nil),     // 89: chronos.store.v1.Reference
+	(*Fence)(nil),         // 90: chronos.store.v1.Fence
+	(*Backup)(nil),        // 91: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 92: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 93: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 94: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 95: chronos.store.v1.Restored
+	(*Retention)(nil),     // 96: chronos.store.v1.Retention
+	(*Opaque)(nil),        // 97: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 98: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 99: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
-	16, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
-	15, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
+	17, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
+	16, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
 	1,  // 2: chronos.store.v1.Definition.overlap:type_name -> chronos.store.v1.Overlap
 	2,  // 3: chronos.store.v1.Definition.misfire:type_name -> chronos.store.v1.Misfire
-	18, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
+	19, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
 	3,  // 5: chronos.store.v1.Definition.delivery:type_name -> chronos.store.v1.Delivery
-	15, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
-	14, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
+	16, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
+	15, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	15, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	16, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
 	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	17, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	17, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	13, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	13, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	18, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	18, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	14, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	14, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	52, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
-	22, // 17: chronos.store.v1.Schedule.pauses:type_name -> chronos.store.v1.JobPause
-	21, // 18: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	26, // 19: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	26, // 20: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
-	25, // 21: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
-	24, // 22: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
+	59, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	23, // 17: chronos.store.v1.Schedule.pauses:type_name -> chronos.store.v1.JobPause
+	22, // 18: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
+	27, // 19: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	27, // 20: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	26, // 21: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
+	25, // 22: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
 	6,  // 23: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
 	4,  // 24: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 25: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 26: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	33, // 27: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	40, // 27: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 28: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	35, // 29: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	29, // 30: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	12, // 31: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	9,  // 32: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
-	26, // 33: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
-	8,  // 34: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
-	4,  // 35: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 36: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	37, // 37: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	42, // 38: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	42, // 39: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	41, // 40: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	40, // 41: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
-	42, // 42: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
-	43, // 43: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	44, // 44: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	46, // 45: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	11, // 46: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	10, // 47: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	58, // 48: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	61, // 49: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	61, // 50: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	64, // 51: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	65, // 52: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	14, // 53: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	68, // 54: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	15, // 55: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 56: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 57: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	72, // 58: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 59: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	12, // 60: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	15, // 61: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	77, // 62: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	76, // 63: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	75, // 64: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	81, // 65: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	85, // 66: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	88, // 67: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	85, // 68: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	42, // 29: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	36, // 30: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	13, // 31: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	10, // 32: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	27, // 33: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	9,  // 34: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
+	8,  // 35: chronos.store.v1.Execution.awaited:type_name -> chronos.store.v1.Awaited
+	31, // 36: chronos.store.v1.Awaits.signals:type_name -> chronos.store.v1.AwaitedSignal
+	32, // 37: chronos.store.v1.Awaits.lists:type_name -> chronos.store.v1.AwaitedList
+	34, // 38: chronos.store.v1.ChildList.count:type_name -> chronos.store.v1.Pass
+	34, // 39: chronos.store.v1.ChildList.cancel:type_name -> chronos.store.v1.Pass
+	34, // 40: chronos.store.v1.ChildList.release:type_name -> chronos.store.v1.Pass
+	34, // 41: chronos.store.v1.ChildList.forget:type_name -> chronos.store.v1.Pass
+	4,  // 42: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 43: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	44, // 44: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	49, // 45: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	49, // 46: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	48, // 47: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	47, // 48: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
+	49, // 49: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
+	50, // 50: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	8,  // 51: chronos.store.v1.Step.awaited:type_name -> chronos.store.v1.Awaited
+	51, // 52: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	53, // 53: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	12, // 54: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	11, // 55: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	65, // 56: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	68, // 57: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	68, // 58: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	71, // 59: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	72, // 60: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	15, // 61: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	75, // 62: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	16, // 63: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 64: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 65: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	79, // 66: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 67: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	13, // 68: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	16, // 69: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	84, // 70: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	83, // 71: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	82, // 72: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	88, // 73: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	92, // 74: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	95, // 75: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	92, // 76: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	77, // [77:77] is the sub-list for method output_type
+	77, // [77:77] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -10144,8 +10944,8 @@ func file_store_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
-			NumEnums:      13,
-			NumMessages:   80,
+			NumEnums:      14,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,32 @@
+package command
+
+import (
+	"errors"
+	"slices"
+)
+
+// EncodeTriggers returns AddChildren.Triggers for some commands.
+func EncodeTriggers(triggers []*Command) (_ []byte, err error) {
+	var encoded []byte
+	for _, c := range triggers {
+		if encoded, err = Append(encoded, c); err != nil {
+			return nil, err
+		}
+	}
+	return Seal(encoded), nil
+}
+
+// DecodeTriggers reverses EncodeTriggers, and checks that all commands trigger one job.
+func DecodeTriggers(data []byte, job string) ([]*Command, error) {
+	b, err := Decode(data)
+	if err == nil {
+		err = Validate(b, Payload(data))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(b.Commands, func(c *Command) bool { return c.GetTrigger() == nil || c.GetTrigger().Job != job }) {
+		return nil, errors.New("a command is no trigger of the children's job")
+	}
+	return b.Commands, nil
+}
