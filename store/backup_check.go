@@ -175,7 +175,15 @@ func (c *backupCheck) checkCounts() error {
 func (c *backupCheck) checkReferences(key []byte, m Message) error {
 	switch string(segmentOf(key)) {
 	case prefixExecutions:
-		return c.checkJobOfExecution(key)
+		return cmp.Or(c.checkJobOfExecution(key), c.checkListOfChild(key, m.(*Execution)))
+	case prefixAwaits:
+		return c.checkExecutionHas(prefixAwaits, key, (*Execution).GetHasAwaits)
+	case prefixSignals:
+		return c.checkSignalValue(key)
+	case prefixChildLists:
+		return c.checkChildList(key, m.(*ChildList))
+	case prefixChildren, prefixUnborn:
+		return c.checkListOf(key)
 	case prefixVersions:
 		return c.checkJobOfVersion(key)
 	case prefixBackfills:

@@ -25,6 +25,7 @@ func (s *scenario) audit() error {
 		a.workIsLeft = s.last != nil && s.last.More
 		a.deletedUpTo = s.deletedUpTo
 		a.staleSuccesses = s.staleSuccesses
+		a.inWorkflows = map[ledgerKey]*store.Execution{}
 		if err := a.readOnce(); err != nil {
 			return err
 		}
@@ -38,6 +39,9 @@ func (s *scenario) audit() error {
 			return err
 		}
 		if err := auditKinds(r); err != nil {
+			return err
+		}
+		if err := a.awaits(); err != nil {
 			return err
 		}
 		if err := a.leftovers(); err != nil {
@@ -81,6 +85,7 @@ type auditor struct {
 	known, references map[ledgerKey]int // unfinished executions that refer to a success: in memory, and by the rows
 
 	staleSuccesses map[ledgerKey]bool // see scenario
+	inWorkflows    map[ledgerKey]*store.Execution
 
 	workIsLeft   bool              // the last entry has asked for another, which may start what waits
 	deletedUpTo  map[string]uint64 // see scenario
@@ -274,6 +279,8 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("has %d in its buffer, %d rows say so", len(st.Buffer), c.buffered)
 	case st.KeptResultBytes != c.keptResultBytes:
 		return fmt.Errorf("counts %d bytes of results, keeps %d", st.KeptResultBytes, c.keptResultBytes)
+	case st.EndedChildren != c.children:
+		return fmt.Errorf("counts %d ended children, has %d", st.EndedChildren, c.children)
 	case st.Owed != c.owed:
 		return fmt.Errorf("counts %d owed records, has %d", st.Owed, c.owed)
 	case st.WaitingTriggers != c.triggers || st.EndedKeyedTriggers != c.keyed || st.EndedTimedTriggers != c.timed:
@@ -359,7 +366,7 @@ func (a *auditor) triggers(id string) error {
 		a.want[fmt.Sprintf("later %s %d %s", id, t.At, t.Exec)]--
 		return true, nil
 	})
-	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger, store.OwedWork} {
+	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger, store.OwedWork, store.EndedChild} {
 		if err == nil {
 			err = a.r.EndedTriggers(id, kind, func(t store.TriggerEntry) (bool, error) {
 				a.want[fmt.Sprintf("kept %s %d %d %s", id, kind, t.At, t.Exec)]--
@@ -382,6 +389,7 @@ type counts struct {
 	queued, pastLimit      uint64
 	triggers, keyed, timed uint64
 	owed, keptResultBytes  uint64
+	children               uint64
 	firstTrigger           int64
 	queuedOn               map[string]bool   // nodes for which executions wait for their turn
 	backfilled             map[uint64]uint64 // unfinished executions, by the number of their backfill
@@ -389,6 +397,9 @@ type counts struct {
 
 func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execution) error {
 	c.rows++
+	if isInWorkflow(x) || x.Watcher != 0 || x.Awaited != store.Awaited_AWAITED_NONE {
+		a.inWorkflows[ledgerKey{id, exec}] = x
+	}
 	if x.Target != store.KeyTarget(exec) {
 		return fmt.Errorf("%s is for %q", exec, x.Target)
 	}
@@ -430,6 +441,8 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		switch store.EndedTriggerKindOf(x) {
 		case store.KeyedTrigger:
 			c.keyed++
+		case store.EndedChild:
+			c.children++
 		case store.OwedWork:
 			c.owed++
 			if x.Generation == c.st.Generation {
@@ -536,7 +549,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	case store.Wait_WAIT_GROUP:
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_INSTANT:
-		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
+		if x.ReadyAt != store.Forever {
+			a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
+		}
 	case onNode:
 		if !isOnStandby(x) {
 			a.load[fmt.Sprint(x.Node, x.Incarnation)]++

@@ -143,7 +143,7 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 	if x.UnsuccessfulPosition != 0 {
 		a.members[store.UnsuccessfulMember(job, exec, x)] = true
 	}
-	shouldHaveEnded := x.Superseded && !x.HasCheckpoint && x.Wait != onNode
+	shouldHaveEnded := x.Superseded && !x.HasCheckpoint && !hasReceived(x) && x.Wait != onNode
 	if isUnfinished(x) && (x.PausedGroup != 0 || x.UnsuccessfulPosition != 0 || shouldHaveEnded) {
 		return fmt.Errorf("%s is unfinished: %v", exec, x)
 	}

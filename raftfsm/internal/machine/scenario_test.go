@@ -42,6 +42,8 @@ type scenario struct {
 	follows bool
 	// grouped has most triggers name a group, and makes them frequent.
 	grouped bool
+	// awaits has attempts wait for signals and children.
+	awaits bool
 	// saves has attempts save checkpoints; saved counts them.
 	saves bool
 	saved uint64
@@ -148,6 +150,9 @@ func (s *scenario) step() []*command.Result {
 }
 
 func (s *scenario) command() *command.Command {
+	if s.awaits && s.pick(5) < 2 {
+		return s.awaitCommand()
+	}
 	if s.saves && s.pick(6) == 0 {
 		return s.checkpoint()
 	}

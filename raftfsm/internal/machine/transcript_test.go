@@ -257,6 +257,8 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])), Declined: a["declined"] == "yes", Permanent: a["declined"] == "yes",
 			Snooze: a["sleep"] == "yes", Sleep: a["sleep"] == "yes", StandbyFor: p.at(a, "standby"),
 		}}}
+	case "await", "signal", "time-out", "children":
+		return p.awaitLine(verb, a, exec, token)
 	case "back":
 		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", StartedAt: p.at(a, "began"), Kept: a["kept"] == "yes"}}}
 	default:
@@ -309,7 +311,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "cancel":
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes", EvenIfUncertain: a["uncertain"] == "yes"}}}
 	case "redrive":
-		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes"}}}
+		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes", StartOver: a["over"] == "yes"}}}
 	case "make-up": // run=due time, if the record has several
 		c := &command.MakeUp{Job: job, Execution: exec, InBulk: a["all"] == "yes", CountBefore: uint64(p.int(a, "before")), LastBefore: p.at(a, "last"), FirstAfter: p.at(a, "next")}
 		if a["run"] != "" {
@@ -508,6 +510,9 @@ func (p *player) show(job string) {
 			fmt.Fprintf(&p.out, "  due %s: %s, attempts %d\n", short(x.Due), outcomeText(x), x.Attempts)
 			if x.KeptForGroup {
 				fmt.Fprintf(&p.out, "    kept for %s\n", x.Group)
+			}
+			if err := p.showAwaits(r, job, exec, x); err != nil {
+				return false, err
 			}
 			if x.ParentCount > 0 {
 				fmt.Fprintf(&p.out, "    follows %d ends, depth %d\n", x.ParentCount, x.Depth)
