@@ -117,7 +117,7 @@ func (l *look) checkLine(x, first *execution) {
 		l.add(f)
 		return
 	}
-	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
+	if x.Awaited != store.Awaited_AWAITED_NONE || !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
 		return
 	}
 	if x.Sleeping {
@@ -179,6 +179,18 @@ func (l *look) checkRest(x *execution) {
 	}
 	f := &Finding{Code: ScheduleBlocked, Subject: x.subject(), Since: timeOf(since), heldKey: x.Slot, holdsSince: since}
 	advice := "move the sleep into an item of another job, or set OverlapAllowAll"
+	rest := "sleeps for another " + span(-l.age(x.ReadyAt))
+	switch x.Awaited {
+	case store.Awaited_AWAITED_SIGNAL:
+		rest = "waits for a signal"
+		advice = "move the wait into an item of another job, or set OverlapAllowAll"
+	case store.Awaited_AWAITED_CHILDREN:
+		rest = "waits for its children"
+		advice = "let more of them run at once, or set OverlapAllowAll"
+	}
+	if x.Awaited != store.Awaited_AWAITED_NONE && l.fixedDelay(x) > 0 { // no due time is skipped
+		return
+	}
 	if l.fixedDelay(x) > 0 && !x.isFailing() { // no due time is lost, and an overlap policy has no effect
 		usual := l.usualFor(x).wholeRun
 		if !l.hasLasted(since, longWaitFactor*usual) {
@@ -193,7 +205,7 @@ func (l *look) checkRest(x *execution) {
 		f.Text = sentence("an execution of %s has failed %s, and keeps its schedule from running while it waits for a retry", x.owner(), plural(x.setbacks(), "time"))
 		f.Repair = x.retryAdvice()
 	} else {
-		f.Text = sentence("an execution of %s sleeps for another %s, and keeps its schedule from running", x.owner(), span(-l.age(x.ReadyAt)))
+		f.Text = sentence("an execution of %s %s, and keeps its schedule from running", x.owner(), rest)
 		f.Repair = advice + "; to end this one: chronos cancel " + x.id()
 	}
 	l.noteStuckSchedule(f, x, since)
