@@ -115,7 +115,8 @@ func (c contextWriter) Write(p []byte) (int, error) {
 //
 // Items whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
 // time has passed are recorded as missed, with ReasonRestore. An execution whose Sleep has not ended yet is
-// kept, too, unless it is for one node (Placement.EveryNode).
+// kept, too, unless it is for one node (Placement.EveryNode). One that waits for a signal or for children ends as lost, because
+// those may have woken it.
 //
 // From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from now, and paused
 // jobs stay paused. A Trigger with a key from before the backup returns its first execution. NodeStatus.Restored

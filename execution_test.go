@@ -92,7 +92,14 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutGroupSchedule": func(tx *store.Tx) error {
 			return tx.PutGroupSchedule(id, group.Name, &store.GroupSchedule{State: &store.Schedule{}})
 		},
-		"PutKinds": func(tx *store.Tx) error { return tx.PutKinds(&store.Kinds{}) },
+		"PutAwaits": func(tx *store.Tx) error { return tx.PutAwaits(id, exec, &store.Awaits{}) },
+		"PutSignalValue": func(tx *store.Tx) error {
+			return tx.PutSignalValue(id, exec, strings.Repeat("n", store.MaxStepName), nil)
+		},
+		"PutChildList": func(tx *store.Tx) error { return tx.PutChildList(math.MaxUint64, &store.ChildList{}) },
+		"PutUnborn":    func(tx *store.Tx) error { return tx.PutUnborn(math.MaxUint64, math.MaxUint32, nil) },
+		"PutChild":     func(tx *store.Tx) error { return tx.PutChild(math.MaxUint64, exec, &store.Child{}) },
+		"PutKinds":     func(tx *store.Tx) error { return tx.PutKinds(&store.Kinds{}) },
 		"PutActivity": func(tx *store.Tx) error {
 			return tx.PutActivity(store.ByHour, &store.Activity{Kind: math.MaxUint32, Period: math.MaxInt64})
 		},

@@ -122,6 +122,11 @@ var writeCalls = []writeCall{
 	{name: "Resume", call: func(ctx context.Context, f *fixture) error { return f.Resume(ctx, f.id("paused")) }},
 	{name: "PauseAll", call: func(ctx context.Context, f *fixture) error { return errOf(f.PauseAll(ctx, f.selector(), "")) }},
 	{name: "ResumeAll", call: func(ctx context.Context, f *fixture) error { return errOf(f.ResumeAll(ctx, f.selector())) }},
+	{
+		name: "Signal", refusal: chronos.ErrConflict,
+		call:    func(ctx context.Context, f *fixture) error { return f.Signal(ctx, f.pending, "go", nil) },
+		refused: func(ctx context.Context, f *fixture) error { return f.Signal(ctx, f.canceled, "go", nil) },
+	},
 	{name: "Trigger", call: func(ctx context.Context, f *fixture) error {
 		return errOf(f.Trigger(ctx, f.id("job"), chronos.TriggerRequest{}))
 	}},

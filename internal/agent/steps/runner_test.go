@@ -62,8 +62,8 @@ func (x *execution) nextAttempt() {
 		Node: &Node{
 			Now:  func() time.Time { return x.clock },
 			Save: x.save,
-			SleepUntil: func(_ context.Context, until int64) error {
-				x.sleepUntil = until
+			SleepUntil: func(_ context.Context, sleep *store.Step) error {
+				x.sleepUntil = sleep.Until
 				return errAsleep
 			},
 			NoteKept: func(_ context.Context, names []string) { x.kept = slices.Clone(names) },

@@ -1,0 +1,2 @@
+// Package workflows tests signals and children on whole schedulers.
+package workflows
