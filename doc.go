@@ -116,6 +116,8 @@
 //     [Scheduler.Backfill] creates executions for past due times.
 //   - [Scheduler.DismissAll] notes that failures need no repair.
 //   - [RetryAfter] asks for another attempt. [Sleep] is a wait that happens once, between steps.
+//   - [Await] waits for a signal, and [TypedJob.AwaitAll] for children, both without a goroutine. [Scheduler.Wait] blocks
+//     until an execution has ended.
 //   - [Step] saves a result by name. [Checkpoint] saves one position in a long loop. [Progress] saves nothing to
 //     continue from.
 //   - [Status] is the state of an execution. [Stage] is a category for searches, such as retrying or failed.

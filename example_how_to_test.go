@@ -58,22 +58,6 @@ func onlyByDay(zone *time.Location, sendMail func(context.Context, Letter) error
 	}
 }
 
-func shipWhenApproved(
-	isApproved func(context.Context, string) (bool, error), ship func(context.Context, string) error,
-) func(context.Context, string) error {
-	return func(ctx context.Context, id string) error {
-		if approved, err := isApproved(ctx, id); err != nil || !approved {
-			return chronos.RetryAfter(10*time.Minute, err) // it also looks again by itself, so no signal is lost
-		}
-		return ship(ctx, id)
-	}
-}
-
-func signalApproval(ctx context.Context, s *chronos.Scheduler, id string) error {
-	_, err := s.RetryNow(ctx, chronos.Query{Job: "ship", Group: "order/" + id})
-	return err
-}
-
 func respectRateLimit(
 	s *chronos.Scheduler, job chronos.Job, callProvider func(context.Context, Letter) (time.Duration, error),
 ) *chronos.TypedJob[Letter] {

@@ -202,69 +202,6 @@ func ExampleScheduler_Steps() {
 	// Output: charge
 }
 
-// Summary is what the completion job of a batch gets.
-type Summary struct {
-	Batch            string
-	Total, Succeeded int
-}
-
-// A batch triggers its items, waits until all have ended, and then triggers a completion job.
-//
-// The photos must have distinct names, because the names are part of the keys. Items with a Key stay for Retention.Age,
-// so the counts are right if the batch takes less time than that. Executions with the same query lists the items with
-// their outputs.
-//
-// To stop a batch, call Cancel for its execution, and then CancelGroup for its items. If you redrive an item later, the
-// completion job does not run again.
-func Example_batch() {
-	const poll = 10 * time.Millisecond
-	resizePhoto := func(_ context.Context, _ chronos.Execution, photo string) error {
-		if photo == "broken.jpg" {
-			return chronos.Permanent(errors.New("not an image"))
-		}
-		return nil
-	}
-	notified := make(chan Summary)
-	notifyOwner := func(_ context.Context, _ chronos.Execution, sum Summary) error { notified <- sum; return nil }
-	var start *chronos.TypedJob[[]string]
-	_, stop := runInMemory(func(s *chronos.Scheduler) {
-		retry := chronos.Retry{MaxAttempts: 10}
-		resize := chronos.Define(s, chronos.Job{ID: "resize", Retry: retry, Concurrency: chronos.Concurrency{PerGroup: 20}}, resizePhoto)
-		notify := chronos.Define(s, chronos.Job{ID: "notify", Retry: retry, Parallel: 10}, notifyOwner)
-		job := chronos.Job{ID: "album", Retry: retry, Parallel: 10}
-		album := chronos.Define(s, job, func(ctx context.Context, x chronos.Execution, photos []string) error {
-			total, err := chronos.Step(ctx, "enqueue", func(ctx context.Context) (int, error) {
-				items, err := resize.TriggerAll(ctx, photos, func(photo string) chronos.TriggerRequest {
-					return chronos.TriggerRequest{Group: x.ID, Key: x.ID + "/" + photo} // with keys, the step is safe to repeat
-				})
-				return len(items), err
-			})
-			if err != nil {
-				return err
-			}
-			unfinished := []chronos.Status{chronos.StatusPending, chronos.StatusRunning}
-			left, err := s.CountExecutions(ctx, chronos.Query{Job: "resize", Group: x.ID, Status: unfinished, Limit: 1})
-			if err != nil || left > 0 {
-				return chronos.RetryAfter(poll, err) // without an error, this is no failure
-			}
-			good, err := s.CountExecutions(ctx, chronos.Query{Job: "resize", Group: x.ID, Stage: chronos.StageSucceeded})
-			if err != nil {
-				return err
-			}
-			_, err = notify.Trigger(ctx, Summary{Batch: x.ID, Total: total, Succeeded: good}, chronos.TriggerRequest{Key: x.ID})
-			return err
-		})
-		start = album
-	})
-	defer stop()
-	if _, err := start.Trigger(context.Background(), []string{"a.jpg", "broken.jpg", "c.jpg"}, chronos.TriggerRequest{}); err != nil {
-		panic(err)
-	}
-	sum := <-notified
-	fmt.Println(sum.Succeeded, "of", sum.Total)
-	// Output: 2 of 3
-}
-
 var keys []cipher.AEAD // the first one encrypts
 
 // Sealed is stored encrypted.

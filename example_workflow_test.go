@@ -2,77 +2,136 @@ package chronos_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/chronos-go/chronos"
 )
 
-// Decision is the outcome of a request for approval.
-type Decision struct{ Request, Verdict string }
+// Transfer is what a payment provider reports.
+type Transfer struct{ Cents int }
 
-// defineApproval returns the functions that begin a request and answer it. apply gets one decision for each request.
-func defineApproval(s *chronos.Scheduler, apply func(context.Context, chronos.Execution, Decision) error) (
-	func(context.Context, string, time.Time) error, func(context.Context, Decision) (string, error),
-) {
-	retry := chronos.Retry{MaxAttempts: 50}
-	decided := chronos.Define(s, chronos.Job{ID: "decided", Parallel: 10, Retry: retry}, apply)
-	decide := func(ctx context.Context, d Decision) (verdict string, err error) {
-		first, err := decided.Trigger(ctx, d, chronos.TriggerRequest{Key: d.Request, Note: d.Verdict})
-		return first.Note, err // the verdict that counts
+// An order waits for its payment, and the webhook of the payment sends the signal.
+func ExampleAwait() {
+	release := func(_ context.Context, order string) error { fmt.Println("release order", order); return nil }
+	ship := func(_ context.Context, order string, paid Transfer) error {
+		fmt.Println("ship order", order, "for", paid.Cents)
+		return nil
 	}
-	timer := chronos.Define(s, chronos.Job{ID: "expire", Parallel: 10, Retry: retry}, func(ctx context.Context, _ chronos.Execution, request string) error {
-		_, err := decide(ctx, Decision{request, "expired"})
-		return err
-	})
-	ask := func(ctx context.Context, request string, deadline time.Time) error {
-		_, err := timer.Trigger(ctx, request, chronos.TriggerRequest{Key: request, At: deadline})
-		return err
-	}
-	return ask, decide
-}
-
-// An approval with a timeout. The timer and the answer trigger the same job with the same Key, so only the first of
-// them decides.
-//
-// Call ask before you notify the approver, and decide with the answer. Show the verdict that decide returns: a late
-// answer gets "expired", and a second click gets the first verdict. Both calls are safe to repeat, and you need not
-// cancel the timer.
-//
-// The timer must be a job of its own. An item takes its key when it is stored, so a delayed item of the job "decided"
-// would win against every answer.
-//
-// A key lasts for Retention.Age. Keep the timeout shorter than that, and refuse answers to older requests. If the timer
-// is late, as after an outage, an answer can win after the deadline.
-func Example_approval() {
-	applied := make(chan Decision)
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		panic(err)
 	}
 	defer s.Close()
-	ask, decide := defineApproval(s, func(_ context.Context, _ chronos.Execution, d Decision) error {
-		applied <- d
+	orders := chronos.Queue(s, "orders", func(ctx context.Context, order string) error {
+		payment, err := chronos.Await[Transfer](ctx, "paid", 15*time.Minute)
+		if errors.Is(err, chronos.ErrNoSignal) {
+			return release(ctx, order)
+		}
+		if err != nil {
+			return err // as after Sleep
+		}
+		return ship(ctx, order, payment)
+	})
+	ctx := context.Background()
+	go s.Run(ctx)
+
+	x, err := orders.Trigger(ctx, "17", chronos.TriggerRequest{Key: "order/17"})
+	if err == nil {
+		err = orders.Signal(ctx, "order/17", "paid", Transfer{Cents: 1250})
+	}
+	fmt.Println(awaitEnd(s, x, err).Status)
+	// Output:
+	// ship order 17 for 1250
+	// succeeded
+}
+
+// The sender learns that its signal is too late.
+func ExampleTypedJob_Signal() {
+	refund := func(_ context.Context, paid Transfer) error { fmt.Println("refund", paid.Cents); return nil }
+	var orders *chronos.TypedJob[string]
+	s, stop := runInMemory(func(s *chronos.Scheduler) {
+		orders = chronos.Queue(s, "orders", func(ctx context.Context, _ string) error {
+			_, err := chronos.Await[Transfer](ctx, "paid", time.Millisecond)
+			return err
+		})
+	})
+	defer stop()
+	onPayment := func(ctx context.Context, payment Transfer) error {
+		err := orders.Signal(ctx, "order/17", "paid", payment)
+		if errors.Is(err, chronos.ErrConflict) {
+			return refund(ctx, payment) // it has come too late
+		}
+		return err
+	}
+	ctx := context.Background()
+	x, err := orders.Trigger(ctx, "17", chronos.TriggerRequest{Key: "order/17"})
+	fmt.Println(awaitEnd(s, x, err).Error)
+	fmt.Println(onPayment(ctx, Transfer{Cents: 1250}))
+	// Output:
+	// chronos: no signal: "paid" has not come in time
+	// refund 1250
+	// <nil>
+}
+
+// An approval without a timeout. The first answer counts.
+func ExampleScheduler_Signal() {
+	var expenses *chronos.TypedJob[string]
+	s, stop := runInMemory(func(s *chronos.Scheduler) {
+		expenses = chronos.Queue(s, "expenses", func(ctx context.Context, expense string) error {
+			verdict, err := chronos.Await[string](ctx, "verdict", 0)
+			if err == nil {
+				fmt.Println(expense, "is", verdict)
+			}
+			return err
+		})
+	})
+	defer stop()
+	ctx := context.Background()
+	x, err := expenses.Trigger(ctx, "the laptop", chronos.TriggerRequest{})
+	if err == nil {
+		err = errors.Join(s.Signal(ctx, x.ID, "verdict", []byte(`"approved"`)), s.Signal(ctx, x.ID, "verdict", []byte(`"denied"`)))
+	}
+	awaitEnd(s, x, err)
+	// Output: the laptop is approved
+}
+
+// A file is imported row by row, ten rows at a time. The failed row is repaired afterwards.
+func ExampleTypedJob_AwaitAll() {
+	readRows := func(string) []string { return []string{"Ada", "Grace", "Émile"} }
+	takesAccents := false
+	importRow := func(_ context.Context, name string) error {
+		if name == "Émile" && !takesAccents {
+			return chronos.Permanent(errors.New("invalid character"))
+		}
+		return nil
+	}
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	rows := chronos.Queue(s, "rows", importRow)
+	files := chronos.Queue(s, "files", func(ctx context.Context, file string) error {
+		ended, err := rows.AwaitAll(ctx, "rows", readRows(file), nil)
+		if err != nil {
+			return err // as after Sleep
+		}
+		fmt.Println(ended.Succeeded, "imported,", ended.Failed, "failed")
 		return nil
 	})
 	ctx := context.Background()
 	go s.Run(ctx)
-	if err := ask(ctx, "monitor", time.Now().Add(48*time.Hour)); err != nil {
-		panic(err)
-	}
-	fmt.Println(decide(ctx, Decision{"monitor", "approved"}))
-	fmt.Println(<-applied)
 
-	if err := ask(ctx, "laptop", time.Now().Add(time.Millisecond)); err != nil {
-		panic(err)
-	}
-	fmt.Println(<-applied)
-	fmt.Println(decide(ctx, Decision{"laptop", "approved"})) // too late
+	x, err := files.Trigger(ctx, "names.csv", chronos.TriggerRequest{})
+	awaitEnd(s, x, err)
+	takesAccents = true
+	n, err := s.RedriveAll(ctx, chronos.Query{AwaitedBy: x.ID})
+	fmt.Println(n, "redriven", err)
 	// Output:
-	// approved <nil>
-	// {monitor approved}
-	// {laptop expired}
-	// expired <nil>
+	// 2 imported, 1 failed
+	// 1 redriven <nil>
 }
 
 // A refund after a final failure. Do not refund in the failing handler: after a timeout its context has ended, and

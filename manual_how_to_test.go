@@ -250,43 +250,6 @@ func TestHowToSendOnlyByDay(t *testing.T) {
 	}
 }
 
-func TestHowToSignal(t *testing.T) {
-	// begin enqueues two orders, and returns the approvals. A look at those takes a second.
-	begin := func(p *trial) *sync.Map {
-		var approvals sync.Map
-		isApproved := func(_ context.Context, id string) (bool, error) {
-			_, approved := approvals.Load(id)
-			time.Sleep(time.Second)
-			return approved, nil
-		}
-		p.start(func(s *chronos.Scheduler) {
-			ship := chronos.Queue(s, "ship", shipWhenApproved(isApproved, func(_ context.Context, id string) error {
-				p.note(id)
-				return nil
-			}))
-			for _, id := range []string{"1", "2"} {
-				p.must(errorOf(ship.Trigger(p.ctx, id, chronos.TriggerRequest{Group: "order/" + id})))
-			}
-		})
-		return &approvals
-	}
-	try(t, "after more looks than the job has attempts", func(p *trial) {
-		approvals := begin(p)
-		p.want(5 * time.Hour)
-		approvals.Store("1", true)
-		approvals.Store("2", true)
-		p.must(signalApproval(p.ctx, p.Scheduler(), "1"))
-		p.want(2*time.Second, "1")
-	})
-	try(t, "while the handler looks", func(p *trial) {
-		approvals := begin(p)
-		p.want(time.Second / 2)
-		approvals.Store("1", true)
-		p.must(signalApproval(p.ctx, p.Scheduler(), "1"))
-		p.want(11*time.Minute, "1")
-	})
-}
-
 func TestHowToWaitOutA429(t *testing.T) {
 	try(t, "a snooze and a rate", func(p *trial) {
 		var mail *chronos.TypedJob[Letter]

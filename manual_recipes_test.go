@@ -226,38 +226,6 @@ func outputsOf(k *chronostest.Kit, job string) (outputs []string) {
 	return outputs
 }
 
-func TestApprovalExampleDecidesOnceThroughACrash(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var ask func(context.Context, string, time.Time) error
-		var decide func(context.Context, Decision) (string, error)
-		k := chronostest.New(t, chronostest.Options{OnDisk: true, Define: func(s *chronos.Scheduler) {
-			ask, decide = defineApproval(s, func(ctx context.Context, _ chronos.Execution, d Decision) error {
-				chronos.SetOutput(ctx, []byte(d.Request+" "+d.Verdict))
-				return nil
-			})
-		}})
-		approve := func(request, want string) {
-			t.Helper()
-			if got, err := decide(t.Context(), Decision{request, "approved"}); got != want || err != nil {
-				t.Errorf("%s is %q, want %q (%v)", request, got, want, err)
-			}
-		}
-		deadline := time.Now().Add(time.Minute)
-		if err := errors.Join(ask(t.Context(), "a", deadline), ask(t.Context(), "b", deadline)); err != nil {
-			t.Fatal(err)
-		}
-		approve("a", "approved")
-		k.Kill("node-1")
-		k.Advance(2 * time.Minute)
-		k.Restart("node-1")
-		k.Advance(time.Minute)
-		approve("a", "approved")
-		approve("b", "expired")
-		rig.WantSame(t, "decisions", outputsOf(k, "decided"), []string{"a approved", "b expired"})
-	})
-}
-
 func TestRefundExampleCoversEachKindOfFailure(t *testing.T) {
 	t.Parallel()
 	fulfill := func(ctx context.Context, x chronos.Execution, fate string) error {
