@@ -444,6 +444,9 @@ func (e *erasure) removeGroupRates(ctx context.Context, q Query) error {
 // commitAll commits the commands of an erasure. A command removes only a limited number of records, so
 // commitAll repeats it until nothing is left.
 func (e *erasure) commitAll(ctx context.Context, left []*raftfsm.Erase) error {
+	if err := e.s.eraseSignalRows(ctx, e.Call, left); err != nil {
+		return err
+	}
 	for len(left) > 0 {
 		some := left[:min(len(left), commit.BatchSize)] // CommitEach keeps the order only within a batch
 		left = left[len(some):]

@@ -147,6 +147,7 @@ func (s *Scheduler) nodeFacts() findings.Node {
 	n.Behind = s.planner.Behind()
 	n.ShortOfMemory = s.agent.ShortJobs()
 	n.Suspects = s.suspects
+	n.RefusedSignals = s.relays.Refusals()
 	sessions := s.agent.Sessions()
 	if since := idleSince(sessions); !since.IsZero() && !s.isInRun() { // a drain may take long
 		n.IdleSince = since

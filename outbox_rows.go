@@ -219,7 +219,7 @@ func (s *Scheduler) void(ctx context.Context, c *commit.Call, l relays.Line, ins
 	case err != nil || !voided.HasTables:
 		return voided, err
 	case s.hasFences(): // even without rows: a relay may have one that another has deleted
-		return voided, s.raiseFences(ctx, c.Part(), l)
+		return voided, s.raiseFences(ctx, c.Part(), l.VoidWith()...)
 	case s.commits.Clustered && (insists || len(voided.Keys) > 0):
 		return voided, s.awaitLastCalls(ctx, true)
 	}

@@ -89,7 +89,10 @@ func (c *handlerCall) readSignal(name string) (signal steps.Signal, _ error) {
 }
 
 // Signal sends a signal to the item with this TriggerRequest.Key, for its handler's [Await]. The value is stored as JSON.
-// [Scheduler.Signal] has the rules. It also finds an item that is committed in an outbox whose relay runs on this scheduler.
+// [Scheduler.Signal] has the rules.
+//
+// It also finds an item that is committed in an outbox whose relay runs on this scheduler. If that row does not pass at once,
+// the signal waits in the outbox, too, and the call returns nil; a later refusal is then a finding.
 func (j *TypedJob[T]) Signal(ctx context.Context, key, name string, value any) error {
 	payload, err := typedjson.EncodeAny(value)
 	if err != nil {
@@ -123,7 +126,12 @@ func (m moduleCalls) SignalItem(ctx context.Context, job, key, name string, payl
 	if key == "" {
 		keyErr = invalid("key", "is required: it is the TriggerRequest.Key of the item")
 	}
-	return m.s.signal(ctx, &raftfsm.Signal{Job: job, Key: key, Name: name, Value: payload}, cmp.Or(checkID("job", job), keyErr))
+	body := &raftfsm.Signal{Job: job, Key: key, Name: name, Value: payload}
+	err := m.s.signal(ctx, body, cmp.Or(checkID("job", job), keyErr))
+	if errors.Is(err, ErrNotFound) {
+		return m.s.signalWaitingItem(ctx, body, err)
+	}
+	return err
 }
 
 // signal commits a signal. receiverErr says what is wrong with the execution that it names.

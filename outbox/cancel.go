@@ -70,9 +70,17 @@ func (p *pass) voidEarlier(ctx context.Context, cancels []*row) (err error) {
 	return cmp.Or(err, ended)
 }
 
-// deleteBefore deletes the items of some lines before an ID for each. Short lines share a deletion.
+// deleteBefore deletes the items of some lines before an ID for each, and refuses their signals before it. Short lines share
+// a deletion.
 func (p *pass) deleteBefore(ctx context.Context, ends map[line]int64) error {
 	var void []*row
+	signals := signalEnds{}
+	deleteVoid := func() error {
+		if _, err := p.table.remove(ctx, void); err != nil {
+			return err
+		}
+		return p.table.refuseSignals(ctx, signals)
+	}
 	for l, end := range ends {
 		for more := true; more; {
 			rows, err := p.table.readLine(ctx, l, end)
@@ -81,14 +89,15 @@ func (p *pass) deleteBefore(ctx context.Context, ends map[line]int64) error {
 			}
 			signal(p.progress)
 			more = len(rows) == pageRows
+			signals.add(rows, end)
 			if void = append(void, rows...); len(void) >= pageRows {
-				if _, err := p.table.remove(ctx, void); err != nil {
+				if err := deleteVoid(); err != nil {
 					return err
 				}
 				void = nil
+				clear(signals)
 			}
 		}
 	}
-	_, err := p.table.remove(ctx, void)
-	return err
+	return deleteVoid()
 }

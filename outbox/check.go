@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/store"
 )
 
 // A writer has no scheduler to ask, and the scheduler's refusal would come after the commit. So these are its rules once
@@ -42,6 +43,18 @@ func checkGroup(group string) error {
 		return invalid("group", "is empty")
 	}
 	return checkText("group", group, maxName)
+}
+
+func checkSignal(key, name string, value []byte) error {
+	switch {
+	case key == "":
+		return invalid("key", "is required: it is the TriggerRequest.Key of the item")
+	case name == "":
+		return invalid("name", "is required")
+	case len(value) > store.MaxStepBytes:
+		return invalid("value", "has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(value), store.MaxStepBytes)
+	}
+	return cmp.Or(checkText("key", key, maxName), checkText("name", name, store.MaxStepName))
 }
 
 func checkRequest(req chronos.TriggerRequest) error {

@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"reflect"
 	"strings"
@@ -112,6 +113,16 @@ func wantSameRequest(t *testing.T, tx *recordingTx, want chronos.TriggerRequest)
 	}
 }
 
+// Relays of other releases must find the same line for a key.
+func TestStoredFormOfASignal(t *testing.T) {
+	tx := &recordingTx{}
+	err := For[string](withoutDatabase(t), "orders").Signal(chronos.WithActor(t.Context(), "ada"), tx, "abc", "paid", 17)
+	want := []any{3, "orders", "\x01ba7816bf8f01cfea414140de5dae2223", `{"key":"abc","name":"paid","actor":"ada"}`, []byte("17"), 2}
+	if err != nil || !reflect.DeepEqual(tx.args[1:7], want) {
+		t.Errorf("the row has %q, %v", tx.args, err)
+	}
+}
+
 func TestMistakesFailTheCall(t *testing.T) {
 	box := withoutDatabase(t)
 	ctx := t.Context()
@@ -133,6 +144,14 @@ func TestMistakesFailTheCall(t *testing.T) {
 		{"job", For[string](box, "").Cancel(ctx, tx, "a")},
 		{"group", For[string](box, "mail").Cancel(ctx, tx, "")},
 		{"group", For[string](box, "mail").Cancel(ctx, tx, "a\x00")},
+		{"tx", For[string](box, "mail").Signal(ctx, &sql.DB{}, "k", "paid", 1)},
+		{"job", For[string](box, "").Signal(ctx, tx, "k", "paid", 1)},
+		{"key", For[string](box, "mail").Signal(ctx, tx, "", "paid", 1)},
+		{"key", For[string](box, "mail").Signal(ctx, tx, strings.Repeat("k", 257), "paid", 1)},
+		{"name", For[string](box, "mail").Signal(ctx, tx, "k", "", 1)},
+		{"name", For[string](box, "mail").Signal(ctx, tx, "k", strings.Repeat("n", 129), 1)},
+		{"value", For[string](box, "mail").Signal(ctx, tx, "k", "paid", hidden{})},
+		{"value", For[string](box, "mail").Signal(ctx, tx, "k", "paid", strings.Repeat("a", 256<<10-1))},
 		{"actor", box.Trigger(chronos.WithActor(ctx, strings.Repeat("a", 257)), tx, "mail", none)},
 		{"payload", For[hidden](box, "mail").Trigger(ctx, tx, hidden{}, none)},
 		{"payload", For[map[string]any](box, "mail").Trigger(ctx, tx, map[string]any{"f": func() {}}, none)},
@@ -163,6 +182,7 @@ func TestMistakesFailTheCall(t *testing.T) {
 func FuzzRequest(f *testing.F) {
 	f.Add(`{"at":"2027-01-02T03:04:05Z","key":"k","replace":true,"max_delay":5,"no_payload":true}`)
 	f.Add(`{"later":1}`)
+	f.Add(`{"key":"order/17","name":"paid","actor":"ada"}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		r := row{token: "t", body: &body{request: text}}
 		req, _, err := r.request(&chronos.Job{}, time.Unix(1, 0))
@@ -174,6 +194,16 @@ func FuzzRequest(f *testing.F) {
 		}
 		if strings.ContainsFunc(storedError(err), func(r rune) bool { return r < ' ' || r > '~' }) {
 			t.Errorf("%q cannot be stored", storedError(err))
+		}
+		s, err := r.signal(time.Unix(1, 0))
+		if err != nil && !errors.Is(err, chronos.ErrInvalid) {
+			t.Errorf("%v is no refusal", err)
+		}
+		if err == nil && (s.Key == "" || s.Name == "") {
+			t.Errorf("the signal %+v would reach the scheduler", s)
+		}
+		if stored, _ := json.Marshal(storedRequest{Note: text, Name: text, Actor: text}); strings.Contains(string(stored), keyField) {
+			t.Errorf("the search for a key would find %s", stored)
 		}
 	})
 }

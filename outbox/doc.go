@@ -9,7 +9,8 @@
 //
 // Enqueue writes a row into a table, and [TypedJob.Trigger] does so with options. Run is the relay: it turns each committed
 // row into one item, and deletes the row. So a web tier can enqueue while all workers are down.
-// [TypedJob.Cancel] cancels a group in a transaction, and [Outbox.Backlog] tells a health check what waits.
+// In a transaction, [TypedJob.Cancel] cancels a group, and [TypedJob.Signal] signals a workflow. [Outbox.Backlog] tells a health
+// check what waits.
 //
 // The [manual] says what happens if a row cannot become an item, and where "exactly one" ends.
 //

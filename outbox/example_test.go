@@ -116,6 +116,28 @@ func ExampleTypedJob_Cancel() {
 	fmt.Println(pay(context.Background(), "17"))
 }
 
+// The workflow of an order learns of its payment if that commits.
+func ExampleTypedJob_Signal() {
+	type Order struct{ Article string }
+	type Payment struct{ Cents int }
+	pay := func(ctx context.Context, id string, payment Payment) error {
+		tx, err := db.BeginTx(ctx, nil)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		if _, err := tx.ExecContext(ctx, `INSERT INTO payments (order_id, cents) VALUES ($1, $2)`, id, payment.Cents); err != nil {
+			return err
+		}
+		orders := outbox.For[Order](box, "orders") // its handler calls chronos.Await[Payment](ctx, "paid", 15*time.Minute)
+		if err := orders.Signal(ctx, tx, "order/"+id, "paid", payment); err != nil {
+			return err
+		}
+		return tx.Commit()
+	}
+	fmt.Println(pay(context.Background(), "17", Payment{Cents: 1999}))
+}
+
 func ExampleOutbox_Backlog() {
 	check := func(ctx context.Context) error {
 		backlog, err := box.Backlog(ctx)

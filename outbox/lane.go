@@ -112,13 +112,16 @@ func (l *lane) restForCost() time.Duration {
 }
 
 // pass gives a page to the scheduler, and writes the outcomes into the table. The cancels go first, so that their earlier rows
-// never start, and their later ones need not wait.
+// never start, and their later ones need not wait. The signals go last, so that they find the items.
 func (l *lane) pass(ctx context.Context, p page) (done outcomes, err error) {
 	if len(p.cancels) > 0 {
 		err = l.passRows(ctx, p, p.cancels, (*pass).cancel, &done)
 	}
 	if len(p.items) > 0 && err == nil {
 		err = l.passRows(ctx, p, p.items, (*pass).storeItems, &done)
+	}
+	if len(p.signals) > 0 && err == nil {
+		err = l.passRows(ctx, page{items: p.signals, isHeld: true, last: p.last}, p.signals, (*pass).storeSignals, &done)
 	}
 	return done, err
 }

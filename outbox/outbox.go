@@ -85,7 +85,7 @@ func checkAutocommit(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// Backlog describes the rows that are not items yet.
+// Backlog describes the rows that wait for the scheduler. Refused signals do not count: they are a finding.
 type Backlog struct {
 	Rows int
 	// Held is how many of them a relay has failed to store, or wait behind such a row. Their column last_error says why.
@@ -100,7 +100,8 @@ func (b *Outbox) Backlog(ctx context.Context) (Backlog, error) {
 	var out Backlog
 	var oldest sql.NullInt64
 	err := b.table.inSession(ctx, false, func(s session) error {
-		return s.QueryRowContext(ctx, b.table.bind("SELECT count(*), count(last_error), min(written_at) FROM {table}")).Scan(&out.Rows, &out.Held, &oldest)
+		query := "SELECT count(*), count(last_error), min(written_at) FROM {table} WHERE " + isWaiting
+		return s.QueryRowContext(ctx, b.table.bind(query)).Scan(&out.Rows, &out.Held, &oldest)
 	})
 	if err != nil {
 		return Backlog{}, fmt.Errorf("outbox: counting the rows of %s: %w", b.table.name, err)

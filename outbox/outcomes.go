@@ -20,9 +20,9 @@ type outcomes struct {
 // wasOvertaken reports whether another relay has passed the same rows sooner.
 func (o outcomes) wasOvertaken() bool { return o.passed > 0 && o.deleted == 0 }
 
-// writeOutcomes deletes the rows that are passed, and holds those that have failed.
+// writeOutcomes deletes the rows that are passed, and holds or refuses those that have failed.
 func (p *pass) writeOutcomes(ctx context.Context) error {
-	failed := map[string][]*row{} // by their new errors
+	failed, refusals := map[string][]*row{}, map[string][]*row{} // by their new errors
 	for _, r := range p.rows {
 		if errors.Is(r.err, chronos.ErrFenced) {
 			r.err = nil
@@ -34,6 +34,9 @@ func (p *pass) writeOutcomes(ctx context.Context) error {
 			p.done.gone++
 		case r.err == nil:
 			p.done.mustReadAgain = true
+		case r.isRefused:
+			refusals[why] = append(refusals[why], r)
+			p.done.held++
 		case why != r.lastError:
 			failed[why] = append(failed[why], r)
 			p.done.held++
@@ -60,6 +63,12 @@ func (p *pass) writeOutcomes(ctx context.Context) error {
 		if err := p.table.hold(ctx, rows, why); err != nil {
 			return err
 		}
+	}
+	for why, rows := range refusals {
+		if err := p.table.refuse(ctx, rows, why); err != nil {
+			return err
+		}
+		p.problems.noteRefused(rows)
 	}
 	return nil
 }

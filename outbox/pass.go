@@ -25,7 +25,7 @@ var (
 // maxBlockers is how many lines a lane remembers to be blocked.
 const maxBlockers = 4096
 
-// A pass gives the items or the cancels of one page to the scheduler, and notes the outcome in each. Its methods return only
+// A pass gives the items, the cancels or the signals of one page to the scheduler, and notes the outcome in each. Its methods return only
 // errors of the database.
 type pass struct {
 	*lane

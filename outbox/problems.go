@@ -29,6 +29,7 @@ type problems struct {
 	strangerLogged  time.Time
 	heldJobs        map[string]*heldJob
 	leftOut         map[chronos.Status]*leftOutItems
+	refused         leftOutItems // signals
 }
 
 type heldJob struct {
@@ -103,15 +104,23 @@ func (p *problems) noteItems(rows []*row) {
 	}
 }
 
-// noteErrors notes the rows that are held. A row behind another has no problem of its own.
+// noteErrors notes the rows that are held. A row that waits for another has no problem of its own.
 func (p *problems) noteErrors(rows []*row) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range rows {
-		if r.err != nil && !errors.Is(r.err, errBehind) {
+		if r.err != nil && !r.isRefused && !errors.Is(r.err, errBehind) && !errors.Is(r.err, errBehindSignal) && !errors.Is(r.err, errNoItem) {
 			p.noteHeld(r)
 		}
 	}
+}
+
+// noteRefused counts signals that are refused.
+func (p *problems) noteRefused(rows []*row) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.refused.count += len(rows)
+	p.refused.job = rows[len(rows)-1].job
 }
 
 func (p *problems) noteHeld(r *row) {
@@ -162,9 +171,14 @@ func (p *problems) flush() {
 	p.logLeftOut(0)
 }
 
-// logLeftOut tells of the new items that will not run, because their writers have not seen that status, as a caller of
-// Trigger does. It leaves some time between two lines for one status.
+// logLeftOut tells of refused signals and of the new items that will not run, because their writers have not seen that, as a
+// direct caller does. It leaves some time between two lines of one kind.
 func (p *problems) logLeftOut(between time.Duration) {
+	if p.refused.count > 0 && time.Since(p.refused.logged) >= between {
+		p.log.Warn("outbox: signals are refused, and no handler will see them", "count", p.refused.count, "last_job", p.refused.job,
+			"advice", "their rows stay with held = 2, and last_error says why; make up for each, such as by a refund, and delete its row")
+		p.refused = leftOutItems{logged: time.Now()}
+	}
 	for status, items := range p.leftOut {
 		if items.count == 0 || time.Since(items.logged) < between {
 			continue

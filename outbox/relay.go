@@ -29,7 +29,7 @@ const (
 // or both may get a row. Run looks for rows as Options.Poll says, and writes nothing while there are none.
 //
 // When s begins to run, its timers wait for the rows that were waiting. Its calls CancelGroup, EndGroup and Erase make the
-// committed rows of their group void.
+// committed rows of their group void, and its signals by key find the items whose rows wait.
 //
 // Run outlasts every failure of the database and the scheduler, and logs when one begins and ends. A row that s does
 // not store, for example because its job is not defined yet, is held: it stays with its error, and Run keeps trying.
@@ -57,6 +57,8 @@ type relay struct {
 	problems    *problems
 	fresh, held *lane
 	sweep       sweep
+	orphans     orphans
+	counted     refusalCount
 	holdsRows   atomic.Bool // the fresh lane has held rows since the last sweep began
 }
 
@@ -72,14 +74,15 @@ type sweep struct {
 func (r *relay) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	r.orphans.beginSweep()
 	r.fresh = r.newLane(freshPatience, r.passFresh, r.writes.nextLook)
 	r.held = r.newLane(patience, r.passHeld, func(looked, latest time.Time) time.Time {
-		if r.holdsRows.Load() {
+		if r.holdsRows.Load() || r.table.hasRefused.Load() {
 			return looked
 		}
 		return latest
 	})
-	defer bridge.Of(r.s).Relays.Add(&relays.Relay{Table: r.table, PassWaiting: r.passWaiting})()
+	defer bridge.Of(r.s).Relays.Add(&relays.Relay{Table: servedTable{r.table, r.Outbox}, PassWaiting: r.passWaiting})()
 	defer r.writes.watch(r.fresh.wake)()
 	routes.add(r.route(), 1)
 	defer routes.add(r.route(), -1)
@@ -182,9 +185,11 @@ func (r *relay) endSweep(ctx context.Context) (next pause, _ error) {
 		next = pause{max(restFor, r.held.restForCost()), r.poll}
 	}
 	r.sweep = sweep{}
-	hasNewer, err := r.table.hasNewer(ctx)
-	if err == nil {
-		r.problems.endSweep(hasNewer)
+	r.orphans.beginSweep()
+	hasNewer, lastRefused, err := r.table.readOthers(ctx)
+	if err != nil {
+		return next, err
 	}
-	return next, err
+	r.problems.endSweep(hasNewer)
+	return next, r.countRefusals(ctx, lastRefused)
 }

@@ -17,7 +17,8 @@ import (
 const (
 	itemVersion   = 1
 	cancelVersion = 2
-	newestVersion = cancelVersion
+	signalVersion = 3
+	newestVersion = signalVersion
 )
 
 // keyPrefix and a row's token are the key of an item that has none of its own. By its key, the scheduler knows a row
@@ -42,6 +43,8 @@ type row struct {
 	item     chronos.Status // of the item that the scheduler has for it
 	isNew    bool           // that item did not exist before
 	err      error          // why it is not passed
+	// isRefused says that a signal has failed for good.
+	isRefused bool
 }
 
 // A line is the rows of one group of one job, which keep their order.
@@ -55,18 +58,22 @@ type body struct {
 	writtenAt int64
 }
 
-// voidWith returns the line with which a row becomes void. A cancel does so only in an erasure.
+// voidWith returns the line with which a row becomes void. A cancel or a signal does so only in an erasure.
 func (r *row) voidWith() line {
-	if r.version == cancelVersion {
+	switch r.version {
+	case cancelVersion:
 		return line{Group: r.group}
+	case signalVersion:
+		return relays.Signals
 	}
 	return r.line()
 }
 
-// storedRequest is the column request. A cancel has only Actor.
+// storedRequest is the column request. A cancel has only Actor, and a signal also Key and Name.
 type storedRequest struct {
 	At          time.Time       `json:"at,omitzero"`
 	Key         string          `json:"key,omitempty"`
+	Name        string          `json:"name,omitempty"`
 	Replace     bool            `json:"replace,omitempty"`
 	MaxDelay    time.Duration   `json:"max_delay,omitempty"`
 	Unique      bool            `json:"unique,omitempty"`
@@ -97,14 +104,19 @@ func (r *row) storedRequest() (s storedRequest, _ error) {
 // key returns the key by which the scheduler knows a row.
 func (r *row) key(s storedRequest) string { return cmp.Or(s.Key, keyPrefix+r.token) }
 
+// calledAt returns when a row was written. If the writer's clock is ahead, an item would wait for that time, and later ones
+// could overtake it.
+func (r *row) calledAt(now time.Time) time.Time {
+	return time.Unix(0, min(r.body.writtenAt, now.UnixNano()))
+}
+
 // request returns the request that makes a row an item of its job.
 func (r *row) request(job *chronos.Job, now time.Time) (chronos.TriggerRequest, bridge.Caller, error) {
 	s, err := r.storedRequest()
 	if err != nil {
 		return chronos.TriggerRequest{}, bridge.Caller{}, err
 	}
-	// If the writer's clock is ahead, the item would wait for that time, and later ones could overtake it.
-	calledAt := time.Unix(0, min(r.body.writtenAt, now.UnixNano()))
+	calledAt := r.calledAt(now)
 	req := chronos.TriggerRequest{
 		At: s.At, Key: r.key(s), Group: r.group, Replace: s.Replace, MaxDelay: s.MaxDelay, Unique: s.Unique,
 		Overlap: s.Overlap, MaxAttempts: s.MaxAttempts, Timeout: s.Timeout, Note: s.Note,

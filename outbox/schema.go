@@ -26,14 +26,14 @@ const (
 //
 //	id            the order of the rows
 //	token         is random, and never returns, as an id may after a restore
-//	version       of the row: itemVersion or cancelVersion
+//	version       of the row: itemVersion, cancelVersion or signalVersion
 //	job           its ID
-//	item_group    TriggerRequest.Group
+//	item_group    TriggerRequest.Group; a signal has that of its relays.SignalLine
 //	request       its other fields, and the caller, as storedRequest
-//	payload       its bytes
+//	payload       its bytes, or the value of a signal
 //	payload_size  their number, by which a relay limits its memory
 //	written_at    by the writer's clock, in Unix nanoseconds
-//	held          1 once a relay has failed to store the row; it never returns to 0
+//	held          1 once a relay has failed to store the row, and 2 once a signal is refused; it never falls
 //	last_error    why
 const columns = "id, token, version, job, item_group, request, payload, payload_size, written_at, held, last_error"
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 )
 
 // A relay holds one page of rows at a time.
@@ -28,6 +30,9 @@ type table struct {
 	isStrict     atomic.Bool // the default isolation is above READ COMMITTED
 	silence      *silence
 
+	refusals   atomic.Pointer[[]relays.Refusals] // as a relay has last counted them
+	hasRefused atomic.Bool                       // since then
+
 	writing   chan struct{} // SQLite's lock, which guards nextWrite
 	nextWrite time.Time
 }
@@ -36,12 +41,13 @@ type table struct {
 // Each page also has the first fresh cancels, wherever they are, because those make earlier rows void.
 type page struct {
 	items, cancels []*row
+	signals        []*row
 	isHeld         bool
 	isFull         bool  // further rows may follow
 	last           int64 // the ID after which the next page begins
 }
 
-func (p page) rows() []*row { return slices.Concat(p.cancels, p.items) }
+func (p page) rows() []*row { return slices.Concat(p.cancels, p.items, p.signals) }
 
 // stuck says which further rows of a sweep cannot pass.
 type stuck struct {
@@ -55,13 +61,14 @@ const maxNamedLines = 8
 
 // readFresh reads the first fresh rows, without their bodies.
 func (t *table) readFresh(ctx context.Context) (page, error) {
-	return t.readPage(ctx, page{}, nil, t.firstRows(itemVersion, "held = 0"))
+	return t.readPage(ctx, page{}, nil, t.firstRows(itemVersion, "held = 0"), t.firstRows(signalVersion, "held = 0"))
 }
 
 // readHeld reads the first held rows after an ID, without their bodies. The database passes those that are stuck.
 func (t *table) readHeld(ctx context.Context, after int64, s stuck) (page, error) {
 	condition, args := "held = 1 AND id > ?", []any{after}
-	leaveOut := func(when string, values ...any) { // a plain NOT would tempt the planner to use another index
+	signals := t.firstRows(signalVersion, condition) // none is stuck: each may become an orphan
+	leaveOut := func(when string, values ...any) {   // a plain NOT would tempt the planner to use another index
 		condition += " AND CASE WHEN " + when + " THEN 1 ELSE 0 END <> 1"
 		args = append(args, values...)
 	}
@@ -79,7 +86,7 @@ func (t *table) readHeld(ctx context.Context, after int64, s stuck) (page, error
 	default:
 		leaveOut("item_group <> '' AND EXISTS (SELECT 1 FROM {table} AS earlier WHERE earlier.item_group = r.item_group AND earlier.job = r.job AND earlier.id <= ?)", after)
 	}
-	return t.readPage(ctx, page{isHeld: true, last: after}, append(cancelArgs, args...), cancels, t.firstRows(itemVersion, condition))
+	return t.readPage(ctx, page{isHeld: true, last: after}, slices.Concat(cancelArgs, args, []any{after}), cancels, t.firstRows(itemVersion, condition), signals)
 }
 
 // firstRows returns the query for a page of one version, which the index of states has in order.
@@ -125,9 +132,12 @@ func (t *table) readPage(ctx context.Context, p page, args []any, queries ...str
 	size := 0
 	for i := 0; i < len(inOrder) && !p.isFull; i++ {
 		r := inOrder[i]
-		if r.version == cancelVersion {
+		switch r.version {
+		case cancelVersion:
 			p.cancels = append(p.cancels, r)
-		} else {
+		case signalVersion:
+			p.signals = append(p.signals, r)
+		default:
 			p.items = append(p.items, r)
 		}
 		size += r.size
@@ -141,7 +151,7 @@ func (t *table) readPage(ctx context.Context, p page, args []any, queries ...str
 // that they may have to wait for. It comes after the page was read: a row that is gone since then is passed, or void.
 //
 // For a fresh page, other fresh items do not count. Those with lower IDs were not committed when the page was read, so
-// they have no claim to go first.
+// they have no claim to go first. Signals come as the items of a held page.
 func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line]int64, error) {
 	if len(rows) == 0 {
 		return nil, nil
@@ -162,6 +172,8 @@ func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line
 		query := fmt.Sprintf("SELECT job, item_group, min(id) FROM {table} WHERE item_group IN %s AND job IN %s AND id < ?", groupMarks, jobMarks)
 		if !p.isHeld {
 			query += fmt.Sprintf(" AND ((version = %d AND held = 1) OR version > %[1]d)", itemVersion)
+		} else if rows[0].version == signalVersion {
+			query += " AND " + isWaiting
 		}
 		query += " GROUP BY item_group, job, CASE WHEN id < ? THEN 0 ELSE id END" // the first before the page, and each within it
 		err := t.queryLines(ctx, query, slices.Concat(groups, jobs, []any{p.last, p.items[0].id}), func(l line, id int64) {
@@ -179,9 +191,11 @@ func (t *table) firstOutside(ctx context.Context, p page, rows []*row) (map[line
 // fewRows is for how many rows a search of their lines costs no more than mayBlockFresh.
 const fewRows = 8
 
-// mayBlockFresh reports whether any row before an ID can hold up a fresh item. Mostly none can.
+// mayBlockFresh reports whether any row before an ID can hold up a fresh item. Mostly none can, and no signal does.
 func (t *table) mayBlockFresh(ctx context.Context, before int64) (may bool, _ error) {
-	query := fmt.Sprintf("SELECT (SELECT min(id) FROM {table} WHERE version = %d AND held = 1), (SELECT max(version) FROM {table} WHERE version > %[1]d)", itemVersion)
+	query := fmt.Sprintf("SELECT (SELECT min(id) FROM {table} WHERE version = %d AND held = 1), "+
+		"coalesce((SELECT max(version) FROM {table} WHERE version > %[1]d AND version < %d), (SELECT max(version) FROM {table} WHERE version > %[2]d))",
+		itemVersion, signalVersion)
 	err := t.query(ctx, query, nil, func(found *sql.Rows) error {
 		var firstHeld, otherVersion sql.NullInt64
 		err := found.Scan(&firstHeld, &otherVersion)
@@ -220,7 +234,7 @@ func (t *table) queryLines(ctx context.Context, query string, args []any, fn fun
 	})
 }
 
-// readBodies reads the bodies of rows. A row that is gone gets none.
+// readBodies reads the bodies of rows. A row that is gone or refused gets none.
 func (t *table) readBodies(ctx context.Context, rows []*row) error {
 	byToken := map[string]*row{}
 	for _, r := range rows {
@@ -228,7 +242,7 @@ func (t *table) readBodies(ctx context.Context, rows []*row) error {
 	}
 	for some := range slices.Chunk(rows, pageRows) {
 		marks, ids := listOf(some, func(r *row) int64 { return r.id })
-		err := t.queryCommitted(ctx, "SELECT token, request, payload, written_at FROM {table} WHERE id IN "+marks, ids, func(found *sql.Rows) error {
+		err := t.queryCommitted(ctx, "SELECT token, request, payload, written_at FROM {table} WHERE id IN "+marks+" AND "+isWaiting, ids, func(found *sql.Rows) error {
 			var token string
 			var b body
 			err := found.Scan(&token, &b.request, &b.payload, &b.writtenAt)
@@ -247,7 +261,7 @@ func (t *table) readBodies(ctx context.Context, rows []*row) error {
 // readLine reads a page of the committed items of a line that come before an ID, without their payloads. For a group in all
 // jobs, it reads rows of every version and ID.
 func (t *table) readLine(ctx context.Context, l line, before int64) (rows []*row, _ error) {
-	query, args := "SELECT id, token, request FROM {table} WHERE item_group = ?", []any{l.Group}
+	query, args := "SELECT id, token, job, request FROM {table} WHERE item_group = ?", []any{l.Group}
 	if l.Job != "" { // an expression, because the index of states has all items under this version
 		query += fmt.Sprintf(" AND job = ? AND id < ? AND version + 0 = %d", itemVersion)
 		args = append(args, l.Job, before)
@@ -255,7 +269,7 @@ func (t *table) readLine(ctx context.Context, l line, before int64) (rows []*row
 	err := t.queryCommitted(ctx, query+" ORDER BY item_group, job, id "+t.onePage(), args, func(found *sql.Rows) error {
 		r := &row{body: &body{}}
 		rows = append(rows, r)
-		return found.Scan(&r.id, &r.token, &r.body.request)
+		return found.Scan(&r.id, &r.token, &r.job, &r.body.request)
 	})
 	return rows, err
 }
@@ -266,16 +280,18 @@ func (t *table) lastID(ctx context.Context) (id int64, _ error) {
 	return id, err
 }
 
-// hasNewer reports whether a newer release has written a row. In passing, it notices a changed default isolation.
-func (t *table) hasNewer(ctx context.Context) (bool, error) {
+// readOthers looks for the rows that no page has: whether a newer release has written one, and the ID of the last refused
+// signal. In passing, it notices a changed default isolation.
+func (t *table) readOthers(ctx context.Context) (hasNewer bool, lastRefused int64, _ error) {
 	isolation, highest := "''", 0
 	if t.dialect == PostgreSQL {
 		isolation = defaultIsolation
 	}
-	query := fmt.Sprintf("SELECT coalesce(max(version), 0), %s FROM {table} WHERE version > %d", isolation, newestVersion)
-	err := t.query(ctx, query, nil, func(found *sql.Rows) error { return found.Scan(&highest, &isolation) })
+	query := fmt.Sprintf("SELECT coalesce(max(version), 0), %s, (SELECT coalesce(max(id), 0) FROM {table} WHERE %s) FROM {table} WHERE version > %d",
+		isolation, isRefusedSignal, newestVersion)
+	err := t.query(ctx, query, nil, func(found *sql.Rows) error { return found.Scan(&highest, &isolation, &lastRefused) })
 	t.noteIsolation(isolation)
-	return highest > 0, err
+	return highest > 0, lastRefused, err
 }
 
 // remove deletes rows, and returns how many were still there.
@@ -293,12 +309,17 @@ func (t *table) remove(ctx context.Context, rows []*row) (removed int64, _ error
 	return removed, nil
 }
 
-// hold marks rows as held, and says why.
+// hold marks rows as held, and says why. It leaves those that another relay has refused meanwhile.
 func (t *table) hold(ctx context.Context, rows []*row, why string) error {
-	target := "{table}"
-	if t.dialect == MySQL {
-		target += " FORCE INDEX (PRIMARY)"
-	}
-	_, err := t.change(ctx, "UPDATE "+target+" SET held = 1, last_error = ?", []any{why}, rows)
+	statement := fmt.Sprintf("%s SET last_error = CASE WHEN %s THEN ? ELSE last_error END, held = CASE WHEN %[2]s THEN 1 ELSE held END", t.update(), isWaiting)
+	_, err := t.change(ctx, statement, []any{why}, rows)
 	return err
+}
+
+// update returns the beginning of a statement that changes rows.
+func (t *table) update() string {
+	if t.dialect == MySQL {
+		return "UPDATE {table} FORCE INDEX (PRIMARY)"
+	}
+	return "UPDATE {table}"
 }

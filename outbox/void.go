@@ -140,7 +140,7 @@ func (s *silence) restorePatience() {
 }
 
 // Void implements relays.Table. It reads before it deletes, so it takes no lock for a group without rows, and waits for
-// no open transaction.
+// no open transaction. An erasure deletes the signals for the items, and a cancel refuses them.
 func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, _ error) {
 	toRead, toDelete := voidPatience, voidPatience
 	pool := t.db.Stats()
@@ -155,9 +155,19 @@ func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, 
 	for {
 		rows, err := promptly(ctx, toRead, func(ctx context.Context) ([]*row, error) { return t.readLine(ctx, l, math.MaxInt64) })
 		mayBeInOwnWay := isPoolFull
+		signals := signalEnds{}.add(rows, math.MaxInt64)
+		if err == nil && l.Job == "" && len(signals) > 0 { // first, because a repeat finds them only by those rows
+			err = t.eraseSignals(ctx, signals)
+			signals = nil
+		}
 		if err == nil && len(rows) > 0 {
 			mayBeInOwnWay = t.dialect == SQLite
-			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) { return t.remove(ctx, rows) })
+			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) {
+				if _, err := t.remove(ctx, rows); err != nil {
+					return 0, err
+				}
+				return 0, t.refuseSignals(ctx, signals)
+			})
 		}
 		switch {
 		case errors.Is(err, errSilent) && insists: // its repeat finds the rows, and until then a cancel among them counts

@@ -20,3 +20,11 @@ type CancelRow struct {
 	Key   string // of its receipt
 	Actor string
 }
+
+// A SignalRow is a row of an outbox that signals the item with a key.
+type SignalRow struct {
+	Job, Key, Name string
+	Value          []byte
+	At             time.Time // of the call
+	Actor          string
+}

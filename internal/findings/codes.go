@@ -48,6 +48,7 @@ const (
 	Overloaded      Code = "overloaded"
 	Overdue         Code = "overdue"
 	Dropped         Code = "dropped"
+	SignalRefused   Code = "signal-refused"
 	Memory          Code = "memory"
 	Capacity        Code = "capacity"
 	ConcurrencyKey  Code = "concurrency-key"
@@ -64,7 +65,7 @@ var Codes = []Code{
 	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
 	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, RoomLow, DiskLow, NotPurged, Restored, TornCopy, RestoreHeld,
 	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
-	Stalled, Overloaded, Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, OldRules, Incomplete,
+	Stalled, Overloaded, Overdue, Dropped, SignalRefused, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, OldRules, Incomplete,
 }
 
 // Severity is chronos.Severity.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -36,6 +37,8 @@ type Node struct {
 	Stuck         int
 	Behind        time.Duration
 	ShortOfMemory []string
+	// RefusedSignals are known only to a node with the relay of an outbox.
+	RefusedSignals []relays.Refusals
 	// Suspects takes time for each job that it counts.
 	Suspects func() Suspects
 }
@@ -83,6 +86,7 @@ func (l *look) checkNode() {
 	l.checkDisk()
 	l.checkBackups()
 	l.checkCopy()
+	l.checkRefusedSignals()
 	if n.AwaitsLevel {
 		l.addForNode("", OldRules, onList, oldRulesRepair, oldRulesText)
 	}

@@ -329,13 +329,13 @@ func newerRow(p *service) {
 	p.commit("mail", "a1", "a2", "a3", "b1", "-1", "-2")
 	p.put(chronos.Job{ID: "bill"})
 	p.commit("bill", numbered("a", 9)...)
-	p.exec("UPDATE {table} SET version = 3 WHERE id IN (2, 5)")
+	p.exec("UPDATE {table} SET version = 4 WHERE id IN (2, 5)")
 	p.relay()
 	p.awaitRows(3, 1)
 	p.awaitLog("a newer release has written rows")
 	p.wantNoWrites()
 	p.want("items", p.notes("mail"), "-2 a1 b1")
-	p.exec("DELETE FROM {table} WHERE version = 3 AND held = 0") // as its relay does
+	p.exec("DELETE FROM {table} WHERE version = 4 AND held = 0") // as its relay does
 	p.awaitRows(0, 0)
 	p.want("afterwards", p.notes("mail"), "-2 a1 a3 b1")
 	p.awaitLog("the rows of a newer release are gone")

@@ -1,5 +1,6 @@
 // Package relays is what a scheduler knows of the relays of outboxes, whose committed rows are work that it does not
-// have yet. It lets those rows go before timers (start.go), and keeps a relay from passing rows that are void (void.go).
+// have yet. It lets those rows go before timers (start.go), keeps a relay from passing rows that are void (void.go), and
+// lets signals reach the items that are still rows (signals.go).
 package relays
 
 import (
@@ -18,6 +19,13 @@ type Table interface {
 	// gives up if the database does not answer within a second. Unless the caller insists, it then fails at once until the
 	// database has answered.
 	Void(ctx context.Context, l Line, insists bool) (keys []string, _ error)
+	// FindItem returns the committed row of the item with a key, or nil. It gives up if the database does not answer a first
+	// query within a second.
+	FindItem(ctx context.Context, job, key string) (*WaitingItem, error)
+	// EraseSignals deletes the committed rows of some lines of signals. It gives up as Void does for a caller that insists.
+	EraseSignals(ctx context.Context, lines []Line) error
+	// Refusals returns the refused signals that a relay has last seen. It does not ask the database.
+	Refusals() []Refusals
 }
 
 // ErrClosed means that the program has closed the database of a table.

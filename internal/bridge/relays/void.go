@@ -130,31 +130,55 @@ type Voided struct {
 	Unanswered error
 }
 
+// VoidWith returns the lines whose readings are spoiled when the rows of l become void. An erasure deletes signals, too.
+func (l Line) VoidWith() []Line {
+	if l.Job == "" {
+		return []Line{l, Signals}
+	}
+	return []Line{l}
+}
+
 // Void deletes the committed rows of a line in all tables. It fails only if ctx ends.
 func (s *Set) Void(ctx context.Context, l Line, insists bool) (out Voided, err error) {
-	s.awaitTables(ctx)
-	s.mu.Lock()
-	tables := slices.Collect(maps.Keys(s.tables))
-	s.mu.Unlock()
+	tables := s.awaitedTables(ctx)
 	if out.HasTables = len(tables) > 0; !out.HasTables {
 		return out, nil
 	}
-	err = s.WhileVoid(ctx, []Line{l}, func() {
-		var all sync.WaitGroup // so that they share their second
-		defer all.Wait()
-		for _, t := range tables {
-			all.Go(func() {
-				keys, err := t.Void(ctx, l, insists)
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				out.Keys = append(out.Keys, keys...)
-				if s.tables[t] == 0 && errors.Is(err, ErrClosed) { // the program is done with this outbox
-					delete(s.tables, t)
-				} else {
-					out.Unanswered = errors.Join(out.Unanswered, err)
-				}
-			})
-		}
+	err = s.WhileVoid(ctx, l.VoidWith(), func() {
+		out.Unanswered = s.askEach(tables, func(t Table) error {
+			keys, err := t.Void(ctx, l, insists)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			out.Keys = append(out.Keys, keys...)
+			return err
+		})
 	})
 	return out, cmp.Or(err, ctx.Err())
+}
+
+// awaitedTables returns the tables, with those that are about to come.
+func (s *Set) awaitedTables(ctx context.Context) []Table {
+	s.awaitTables(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.tables))
+}
+
+// askEach asks some tables at once, so that they share their second, and joins the errors.
+func (s *Set) askEach(tables []Table, ask func(Table) error) (unanswered error) {
+	var all sync.WaitGroup
+	for _, t := range tables {
+		all.Go(func() {
+			err := ask(t)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.tables[t] == 0 && errors.Is(err, ErrClosed) { // the program is done with this outbox
+				delete(s.tables, t)
+			} else {
+				unanswered = errors.Join(unanswered, err)
+			}
+		})
+	}
+	all.Wait()
+	return unanswered
 }
