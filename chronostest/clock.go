@@ -147,8 +147,11 @@ func whyIdle(j chronos.Job) string {
 }
 
 // AdvanceToEnd lets time pass until the newest execution of a job has ended, including its
-// retries and sleeps, and returns it. If the schedules of several groups share that due time, it waits for all,
+// retries, sleeps and children, and returns it. If the schedules of several groups share that due time, it waits for all,
 // and returns the last of Executions. If one has not ended after a year, the test ends.
+//
+// A chronos.Await times out, unless its signal is sent before or meanwhile. Without a timeout, the signal has an hour or two
+// to come. Then the test ends with its name, also if a child waits for it. For a later signal, call Advance first.
 func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	k.tb.Helper()
 	rows := k.Executions(job)
@@ -169,17 +172,36 @@ func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	return chronos.Execution{}
 }
 
-// awaitEnd lets virtual time pass until an execution has ended, and returns it. After a year it
-// ends the test.
+// awaitEnd lets virtual time pass until an execution has ended, and returns it. It ends the test after a year, or
+// sooner if the execution lacks a signal.
 func (k *Kit) awaitEnd(id string) chronos.Execution {
 	k.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	x, err := k.Scheduler().Wait(ctx, id)
-	if err != nil {
+	s := k.Scheduler()
+	var x chronos.Execution
+	ended := make(chan error, 1)
+	go func() { // one call for the whole time, because an end that nothing waits for is committed later
+		var err error
+		x, err = s.Wait(ctx, id)
+		ended <- err
+	}()
+	for looks := time.Tick(signalPatience); ; {
+		var err error
+		select {
+		case err = <-ended:
+			if synctest.Wait(); err == nil {
+				return x
+			}
+		case <-looks:
+			synctest.Wait()
+		}
 		row, _ := k.Scheduler().Execution(context.Background(), id)
-		k.tb.Fatalf("chronostest: %s is not over: %s (%v)", id, k.formatRecord(row), err)
+		switch {
+		case err != nil:
+			k.tb.Fatalf("chronostest: %s is not over: %s (%v)%s", id, k.formatRecord(row), err, strings.TrimSuffix(": "+k.whyWaiting(row), ": "))
+		case k.lacksSignal(row):
+			k.tb.Fatalf("chronostest: %s does not end by itself: %s: %s", id, k.formatRecord(row), k.whyWaiting(row))
+		}
 	}
-	synctest.Wait()
-	return x
 }

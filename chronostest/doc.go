@@ -46,6 +46,9 @@
 //   - [Kit.Kill], [Kit.Stop], [Kit.Restart] and [Kit.CutOff] test crashes, deployments and a
 //     broken network.
 //
+// Workflows run in virtual time, too. Send a signal with the job's or the scheduler's Signal, or let [Kit.AdvanceToEnd] get to
+// its timeout.
+//
 // [RunNow] runs one handler once, without virtual time. [chronos.Simulate] shows when jobs would
 // run, without running them.
 //

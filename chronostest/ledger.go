@@ -1,6 +1,7 @@
 package chronostest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,6 +43,7 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 //	2026-03-29T04:10:00+02:00 pending(room)
 //	2026-03-29T04:15:00+02:00 pending(instant) after 2 attempts
 //	2026-03-29T04:16:00+02:00 trigger for "order/7" succeeded
+//	2026-03-29T04:17:00+02:00 trigger pending(signal)
 //	2026-03-29T09:00:00+02:00 for "customer/4711" succeeded
 //
 // The word after pending is what the execution waits for. The number of attempts is shown if
@@ -177,7 +179,7 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 	for _, x := range rows {
 		if x.Status != status || x.Reason != reason {
 			k.tb.Errorf("chronostest: %s at %s: want %s, got %s: %s%s", job, k.formatTime(due), outcome(status, reason),
-				strings.TrimPrefix(k.formatRecord(x), k.formatTime(x.Due)+" "), explain(x), k.describeAround(job, due))
+				strings.TrimPrefix(k.formatRecord(x), k.formatTime(x.Due)+" "), k.explain(x), k.describeAround(job, due))
 			return x
 		}
 	}
@@ -365,14 +367,15 @@ func (k *Kit) describeJob(job string) string {
 }
 
 // explain says, for a failure message, why an execution has its status.
-func explain(x chronos.Execution) string {
+func (k *Kit) explain(x chronos.Execution) string {
+	k.tb.Helper()
 	switch {
 	case x.Status == chronos.StatusSucceeded:
 		return "it ran"
 	case x.Status == chronos.StatusRunning:
 		return "it is still running; AdvanceToEnd lets it end"
 	case x.Status == chronos.StatusPending:
-		return whyPending(x)
+		return cmp.Or(k.whyWaiting(x), whyPending(x))
 	case x.Error != "":
 		return fmt.Sprintf("%.300s", x.Error)
 	case x.Reason == chronos.ReasonPaused && x.Group != "":

@@ -20,6 +20,9 @@ import (
 // says. After Sleep, or RetryAfter without an error, the status is StatusPending, and ReadyAt is the time
 // of the next attempt. Schedule and Placement have no effect.
 //
+// No signal comes, so the attempt also ends at a chronos.Await, with Waiting set to WaitingSignal and the timeout, if any, in
+// ReadyAt. TypedJob.AwaitAll returns an error, because the children's job belongs to another scheduler. Test both with a [Kit].
+//
 // ID and Handler may be empty. If handler is nil, the job must have a Webhook, which is sent. A
 // handler that fails does not fail the test; a job that Put would refuse does.
 func RunNow(tb testing.TB, job chronos.Job, handler chronos.Handler) chronos.Execution {
@@ -95,8 +98,8 @@ func runFirstAttempt(ctx context.Context, s *chronos.Scheduler, job string) (chr
 }
 
 // RunNow triggers a job of the kit, lets time pass until that execution has ended, including its
-// retries and sleeps, and returns it. A nil payload is the job's own. The job's policies apply, so the
-// Status may be StatusSkipped. Other jobs run meanwhile.
+// retries, sleeps and children, and returns it. A nil payload is the job's own. The job's policies apply, so the
+// Status may be StatusSkipped. Other jobs run meanwhile. [Kit.AdvanceToEnd] says what becomes of a wait for a signal.
 func (k *Kit) RunNow(job string, payload []byte) chronos.Execution {
 	k.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -54,7 +54,7 @@ func (k *Kit) AssertNoFailures() {
 	k.tb.Helper()
 	var lines []string
 	for _, x := range k.Failures("") {
-		lines = append(lines, fmt.Sprintf("%s %s: %s", x.Job, k.formatRecord(x), explain(x)))
+		lines = append(lines, fmt.Sprintf("%s %s: %s", x.Job, k.formatRecord(x), k.explain(x)))
 	}
 	if len(lines) > 0 {
 		k.tb.Errorf("chronostest: want no failures, got\n%s", formatLines(lines, 0))
