@@ -80,7 +80,7 @@ func (c crowd) open(ctx context.Context) error {
 		return err
 	}
 	for _, name := range []string{"piano", "chair"} {
-		if err := c.order(ctx, pianist, name); err != nil {
+		if err := c.buy(ctx, pianist, name); err != nil {
 			return err
 		}
 	}
@@ -111,8 +111,10 @@ func (c crowd) act(ctx context.Context) error {
 		_, err = call(ctx, http.MethodPost, fmt.Sprint(c.shop, "/customers/", pick(ids), "/activate"), struct{}{})
 	case chance < 700:
 		err = c.describe(ctx, pick(madeUpTenants), pick(madeUpProducts))
+	case chance < 710:
+		_, err = c.order(ctx, pick(ids), pick(madeUpProducts))
 	default:
-		err = c.order(ctx, pick(ids), pick(madeUpProducts))
+		err = c.buy(ctx, pick(ids), pick(madeUpProducts))
 	}
 	return err
 }
@@ -122,8 +124,17 @@ func (c crowd) signUp(ctx context.Context, tenant string) (int64, error) {
 	return call(ctx, http.MethodPost, c.shop+"/customers", newCustomer{Tenant: tenant, Email: email, Zone: pick(madeUpZones)})
 }
 
-func (c crowd) order(ctx context.Context, customer int64, name string) error {
-	_, err := call(ctx, http.MethodPost, fmt.Sprint(c.shop, "/customers/", customer, "/orders"), newOrder{Product: name, Quantity: 1})
+// order returns the ID of the order, which is not paid yet.
+func (c crowd) order(ctx context.Context, customer int64, name string) (int64, error) {
+	return call(ctx, http.MethodPost, fmt.Sprint(c.shop, "/customers/", customer, "/orders"), newOrder{Product: name, Quantity: 1})
+}
+
+// buy orders a product, and plays the payment provider.
+func (c crowd) buy(ctx context.Context, customer int64, name string) error {
+	order, err := c.order(ctx, customer, name)
+	if err == nil {
+		_, err = call(ctx, http.MethodPost, fmt.Sprint(c.shop, "/orders/", order, "/paid"), struct{}{})
+	}
 	return err
 }
 

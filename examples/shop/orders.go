@@ -16,6 +16,9 @@ type orderRef struct {
 	Order int64 `json:"order"`
 }
 
+// orderKey is the key of an order's item of fulfill, by which its payment finds it.
+func orderKey(order int64) string { return fmt.Sprint("order/", order) }
+
 // newOrder is the body of POST /customers/{id}/orders.
 type newOrder struct {
 	Product  string `json:"product"`
@@ -49,7 +52,7 @@ func (p *shop) postOrder(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		return enqueue(ctx, tx, jobFulfill, buyer.group(), ref) // the items of a group run in order
+		return enqueueWithKey(ctx, tx, jobFulfill, buyer.group(), orderKey(ref.Order), ref) // the items of a group run in order
 	})
 	if err != nil {
 		return err
@@ -58,8 +61,16 @@ func (p *shop) postOrder(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// fulfill takes an order through its steps. A retry or a redrive continues at the step that has failed.
+// fulfill waits for the payment of an order, and takes the order through its steps. The wait holds no goroutine, and a
+// payment that comes before it is kept. A retry or a redrive continues at the step that has failed.
 func (p *shop) fulfill(ctx context.Context, _ chronos.Execution, ref orderRef) error {
+	_, err := chronos.Await[struct{}](ctx, signalPaid, paymentTimeout)
+	if errors.Is(err, chronos.ErrNoSignal) {
+		return p.expire(ctx, ref.Order)
+	}
+	if err != nil {
+		return err
+	}
 	steps := []struct {
 		name string
 		do   func(context.Context, int64) error
@@ -73,6 +84,12 @@ func (p *shop) fulfill(ctx context.Context, _ chronos.Execution, ref orderRef) e
 		}
 	}
 	return nil
+}
+
+// expire gives up an order that was not paid in time. After a restore, the order may have been shipped meanwhile.
+func (p *shop) expire(ctx context.Context, order int64) error {
+	_, err := p.db.ExecContext(ctx, `UPDATE orders SET status = 'expired' WHERE id = $1 AND status = 'placed'`, order)
+	return err
 }
 
 // reserve takes the goods from the stock. If the process dies before Chronos saves the step, reserve runs

@@ -20,11 +20,16 @@ const (
 // enqueue writes an item into the outbox, so that it exists if and only if the transaction commits. A request thus
 // succeeds while no worker is up.
 func enqueue[T any](ctx context.Context, tx *sql.Tx, job, group string, payload T) error {
+	return enqueueWithKey(ctx, tx, job, group, rand.Text(), payload)
+}
+
+// enqueueWithKey is enqueue for an item that other code finds by its key.
+func enqueueWithKey[T any](ctx context.Context, tx *sql.Tx, job, group, key string, payload T) error {
 	text, err := json.Marshal(payload)
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, `INSERT INTO outbox (job, item_group, item_key, payload) VALUES ($1, $2, $3, $4)`, job, group, rand.Text(), string(text))
+	_, err = tx.ExecContext(ctx, `INSERT INTO outbox (job, item_group, item_key, payload) VALUES ($1, $2, $3, $4)`, job, group, key, string(text))
 	return err
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -110,7 +111,7 @@ func TestRestoreLosesNothing(t *testing.T) {
 		if err := s.scheduler.Close(); err != nil {
 			t.Fatal(err)
 		}
-		s.serve("POST /customers/1/orders", `{"product": "lamp", "quantity": 1}`)
+		s.serve(fmt.Sprintf("POST /orders/%d/paid", s.place(1, "lamp")), "")
 
 		s.start(func(_ string, o *chronos.Options) {
 			// A scheduler that writes backups would renew its lock file thousands of times in the 36 hours below.

@@ -22,7 +22,7 @@ func TestWebTierAndWorkerOnPostgres(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitPage(t, web["Shop"], "", `"tea"`)
-	for _, job := range []string{jobSignup, jobDrip, jobStopDrip, jobFulfill, jobConfirm, "newsletter", "digest"} {
+	for _, job := range []string{jobSignup, jobDrip, jobStopDrip, jobSettle, jobFulfill, jobConfirm, "newsletter", "digest"} {
 		awaitPage(t, executions+job, "token", `"job":"`+job+`"`)
 	}
 	if _, err := call(t.Context(), http.MethodDelete, shop+"/customers/1", ""); err != nil {

@@ -37,7 +37,7 @@ CREATE TABLE IF NOT EXISTS orders (
 	customer BIGINT NOT NULL REFERENCES customers ON DELETE CASCADE,
 	product  BIGINT NOT NULL REFERENCES products,
 	quantity BIGINT NOT NULL,
-	status   TEXT NOT NULL DEFAULT 'placed' -- then reserved, then shipped
+	status   TEXT NOT NULL DEFAULT 'placed' -- then reserved and shipped, or else expired
 );
 CREATE INDEX IF NOT EXISTS orders_of_customer ON orders (customer);
 
@@ -65,7 +65,7 @@ CREATE TABLE IF NOT EXISTS outbox (
 	id         BIGSERIAL PRIMARY KEY,
 	job        TEXT NOT NULL,
 	item_group TEXT NOT NULL,
-	item_key   TEXT NOT NULL, -- random, because a database that is restored repeats its IDs
+	item_key   TEXT NOT NULL, -- random unless a signal needs it, because a database that is restored repeats its IDs
 	payload    TEXT NOT NULL,
 	passed_at  BIGINT NOT NULL DEFAULT 0 -- when Chronos got the item; 0 while it waits
 );

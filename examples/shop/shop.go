@@ -23,6 +23,7 @@ type shop struct {
 	relayEvery time.Duration
 
 	scheduler    *chronos.Scheduler // nil in the web tier
+	orders       *chronos.TypedJob[orderRef]
 	digest       *chronos.TypedJob[customerRef]
 	newsletter   *chronos.TypedJob[newsletterRef]
 	triggerIndex func(context.Context, productRef) error
@@ -35,6 +36,7 @@ const (
 	jobStopDrip   = "stop-drip"
 	jobBookDigest = "book-digest"
 	jobFulfill    = "fulfill"
+	jobSettle     = "settle"
 	jobConfirm    = "confirm"
 	jobAnnounce   = "announce"
 	jobIndex      = "index"
@@ -45,6 +47,7 @@ func (p *shop) route(mux *http.ServeMux) {
 	mux.Handle("POST /customers", endpoint(p.postCustomer))
 	mux.Handle("POST /customers/{id}/activate", endpoint(p.postActivate))
 	mux.Handle("POST /customers/{id}/orders", endpoint(p.postOrder))
+	mux.Handle("POST /orders/{id}/paid", endpoint(p.postPaid))
 	mux.Handle("DELETE /customers/{id}/digest", endpoint(p.deleteDigest))
 	mux.Handle("DELETE /customers/{id}", endpoint(p.deleteCustomer))
 	mux.Handle("PUT /tenants/{tenant}/products/{name}", endpoint(p.putProduct))
@@ -79,8 +82,9 @@ func (p *shop) defineJobs(s *chronos.Scheduler) {
 
 	fulfill, confirm := job(jobFulfill), job(jobConfirm)
 	fulfill.PauseGroupOnFailure, confirm.PauseGroupOnFailure = true, true // a customer's later orders wait for the repair
-	chronos.Define(s, fulfill, p.fulfill)
+	p.orders = chronos.Define(s, fulfill, p.fulfill)
 	chronos.Define(s, confirm, p.confirm)
+	chronos.Define(s, job(jobSettle), p.settle)
 
 	chronos.Define(s, job(jobAnnounce), p.announce)
 	newsletter := job("newsletter")

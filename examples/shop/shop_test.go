@@ -102,10 +102,10 @@ func (s *testShop) signUp(tenant, name, zone string) {
 	s.do("POST /customers", fmt.Sprintf(`{"tenant": %q, "email": "%s@example.com", "zone": %q}`, tenant, name, zone))
 }
 
+// order places an order, and pays it at once.
 func (s *testShop) order(customer int, product string) {
 	s.Helper()
-	s.do(fmt.Sprintf("POST /customers/%d/orders", customer), fmt.Sprintf(`{"product": %q, "quantity": 1}`, product))
-	s.runRelay() // for the confirmation
+	s.pay(s.place(customer, product))
 }
 
 // redrive runs all that has failed again.
@@ -487,6 +487,7 @@ func TestBadRequestsEnqueueNothing(t *testing.T) {
 			{"POST /customers", `{"tenant": "", "email": "ada@example.com", "zone": "UTC"}`, 400},
 			{"POST /customers/1/orders", `{"product": "lamp", "quantity": 0}`, 400},
 			{"POST /customers/1/orders", `{"product": "lamp", "quantity": 1}`, 404}, // of another tenant
+			{"POST /orders/1/paid", ``, 404},
 			{"POST /customers/2/activate", ``, 404},
 			{"DELETE /customers/2", ``, 404},
 			{"DELETE /customers/ada", ``, 400},
