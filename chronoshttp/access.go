@@ -26,7 +26,7 @@ const (
 	ActionPause     Action = "pause" // a job, or one of its groups
 	ActionResume    Action = "resume"
 	ActionRollback  Action = "rollback"
-	ActionTrigger   Action = "trigger" // also sets the schedule of a group
+	ActionTrigger   Action = "trigger" // also sends a signal, and sets the schedule of a group
 	ActionBackfill  Action = "backfill"
 	ActionCancel    Action = "cancel" // also removes the schedule of a group; with redrive and resume, ends a group
 	ActionTerminate Action = "terminate"
@@ -105,6 +105,8 @@ const AllJobs = "*"
 //     each execution. A search in payloads needs it for the job, and then for each execution that it finds.
 //     So the duration of a search can betray a payload that is refused only by its execution. The search skips a job
 //     whose payloads are refused, also in a bulk call, and says so with payloads_hidden.
+//   - A signal needs only [ActionTrigger]. Without ActionRead, a refusal does not describe the execution. For a signal by
+//     key, Execution is empty. The filter awaited_by needs ActionRead, or the action of its call, for the parent's job.
 //   - A call that changes many executions first asks about each job. If Authorize refuses a job that the caller may
 //     read, the answer is 403. The executions of unreadable jobs are skipped.
 //   - The dashboard, "chronos status", "chronos why" and the event "status" need requests without a Job. These requests

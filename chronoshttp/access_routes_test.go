@@ -64,6 +64,8 @@ var aimedBodies = map[string][]string{
 	"triggerAll":       {`{"triggers": [{"key": "k"}, {"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}]}`},
 	"backfillJob":      {`{"from": "1999-01-01T00:00:00Z", "to": "1999-01-02T00:00:00Z", "track": true}`},
 	"cancelBackfill":   {`{"backfill": "b", "started": true}`},
+	"signalItem":       {`{"key": "k", "name": "paid"}`},
+	"signalExecution":  {`{"name": "paid"}`},
 	"moveTrigger":      {`{"at": "2000-07-01T00:00:00Z"}`},
 	"redriveExecution": {`{"start_over": true}`, `{"failed_steps": true}`},
 	"recoverCluster":   {`{}`, `{"confirmation": "1-5f0c93a1b2c4"}`},
@@ -88,7 +90,7 @@ var aimedParams = map[string][]string{
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "dismissed": {"false"}, "awaits_retry": {"true"},
 
-	"payload": {"SECRET", "e"}, "id": {"{other}"},
+	"payload": {"SECRET", "e"}, "id": {"{other}"}, "awaited_by": {ownJob + ":none"},
 	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
 	"never_ran": {"true"}, "owed": {"true"}, "wanted": {"true"}, "expired": {"true", "false"}, "kept_steps": {"true"}, "failed_steps": {"true&stage=failed"},
 }
@@ -280,7 +282,7 @@ var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)
 
 // try makes all requests, and returns what the caller has learned.
 func (w *team) try() (learned []string) {
-	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "retryExecution": -1, "dismissExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
+	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "signalItem": -1, "signalExecution": -1, "retryExecution": -1, "dismissExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
 	inOrder := slices.SortedStableFunc(slices.Values(routes), func(a, b route) int {
 		return cmp.Compare(place[a.method]+place[a.name], place[b.method]+place[b.name])
 	})

@@ -156,7 +156,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 	}
 	out := apijson.Event{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}
 	if ev.Execution != nil {
-		x := showExecution(*ev.Execution, false)
+		x := s.showWithSignal(*ev.Execution)
 		out.Execution = &x
 	}
 	return s.event(s.id, string(ev.Kind), out)

@@ -41,7 +41,7 @@ func showExecution(x chronos.Execution, whole bool) apijson.Execution {
 // showSteps lists the finished steps in their order, and puts each unhandled one among them by its time.
 func showSteps(finished, unhandled []chronos.SavedStep) (out []apijson.Step) {
 	show := func(s chronos.SavedStep, isUnhandled bool) apijson.Step {
-		return apijson.Step{Name: s.Name, At: s.At, Until: s.Until, Failed: s.Failed, Error: s.Error, Unhandled: isUnhandled}
+		return apijson.Step{Name: s.Name, At: s.At, Until: s.Until, Waiting: s.Waiting, Failed: s.Failed, Error: s.Error, Unhandled: isUnhandled}
 	}
 	for _, step := range finished {
 		out = append(out, show(step, false))

@@ -39,6 +39,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 		return q, err
 	}
 	q.ID = c.param("id")
+	if q.AwaitedBy, err = c.parentToSelect(); err != nil {
+		return q, err
+	}
 	q.Error = c.param("error")
 	if q.Payload, err = c.searchPayloads(); err != nil {
 		return q, err
@@ -158,6 +161,7 @@ func getExecution(c *call) error {
 			return err
 		}
 		out.Steps = showSteps(finished, unhandled)
+		out.Signal = awaitedSignal(x, finished)
 	}
 	var logs []chronos.AttemptLog
 	for _, l := range interim {
@@ -213,13 +217,24 @@ func retryExecution(c *call) error {
 		return err
 	}
 	if x.Sleeping {
-		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s sleeps until %s, and a retry does not end a sleep", x.ID, x.ReadyAt.Format(time.RFC3339))}
+		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: whyRetryLeavesSleep(x)}
 	}
 	n, err := c.sched().RetryNow(c.ctx, selectOnly(x))
 	if err == nil && n == 0 {
 		err = problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s does not wait for the time of a retry (%s)", x.ID, x.Status)}
 	}
 	return c.sendExecutionAfter(err)
+}
+
+func whyRetryLeavesSleep(x chronos.Execution) string {
+	switch x.Waiting {
+	case chronos.WaitingSignal:
+		return fmt.Sprintf("execution %s waits for a signal, and a retry does not end that wait", x.ID)
+	case chronos.WaitingChildren:
+		return fmt.Sprintf("execution %s waits for its children, and a retry does not end that wait", x.ID)
+	default:
+		return fmt.Sprintf("execution %s sleeps until %s, and a retry does not end a sleep", x.ID, x.ReadyAt.Format(time.RFC3339))
+	}
 }
 
 // dismissExecution notes that one execution needs no repair.

@@ -70,7 +70,7 @@ func (c *call) canReadPayload(x chronos.Execution) bool {
 
 // show converts an execution for a list.
 func (p *previewer) show(x chronos.Execution) (apijson.Execution, error) {
-	out := showExecution(x, false)
+	out := p.showWithSignal(x)
 	if p.left <= 0 || !x.HasPayload || !p.canReadPayload(x) {
 		return out, nil
 	}

@@ -36,6 +36,7 @@ var (
 	paramsOfExecutions = []param{
 		paramJob, paramLabels, paramKind,
 		{name: "id", kind: "string", doc: "only the execution with this ID"},
+		paramAwaitedBy,
 		{name: "group", kind: "string", doc: "only triggers of this group"},
 		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
@@ -56,7 +57,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{

@@ -43,7 +43,7 @@ type Kind struct {
 	DoneAt   time.Time               `json:"done_at,omitzero" doc:"when the backlog ends at that pace; absent unless it shrinks"`
 	Running  int                     `json:"running" doc:"executions that a node runs"`
 	Retrying int                     `json:"retrying" doc:"executions that wait for the time of a retry"`
-	Sleeping int                     `json:"sleeping" doc:"executions whose handlers sleep"`
+	Sleeping int                     `json:"sleeping" doc:"executions whose handlers sleep, or wait for a signal or their children"`
 	Booked   int                     `json:"booked" doc:"triggers for a later time"`
 
 	LastMinutes Activity `json:"last_minutes" doc:"what has happened in the present minute and the four before it"`

@@ -56,7 +56,7 @@ type Unfinished struct {
 	Count    int       `json:"count" doc:"all of them; each is in one of the five phases"`
 	Due      int       `json:"due" doc:"their time has come, and they wait for a node, a slot, their turn or the end of a pause: the backlog"`
 	Booked   int       `json:"booked" doc:"they wait for the time of their first attempt, as a reminder for tomorrow does"`
-	Sleeping int       `json:"sleeping" doc:"their handlers sleep"`
+	Sleeping int       `json:"sleeping" doc:"their handlers sleep, or wait for a signal or their children"`
 	Retrying int       `json:"retrying" doc:"they wait for the time of a further attempt"`
 	Running  int       `json:"running" doc:"a node runs them"`
 	At       time.Time `json:"at" doc:"when counting began; as the parameter to of executions:cancel, it leaves out what comes later"`

@@ -19,7 +19,8 @@ type Execution struct {
 	Final           bool            `json:"final" doc:"it is over"`
 	Reason          chronos.Reason  `json:"reason,omitempty" doc:"why it ended as it did"`
 	Waiting         chronos.Waiting `json:"waiting,omitempty" doc:"what a pending one waits for"`
-	Sleeping        bool            `json:"sleeping,omitempty" doc:"its handler sleeps until ready_at; a retry does not end that"`
+	Sleeping        bool            `json:"sleeping,omitempty" doc:"its handler sleeps until ready_at, or waits at most until then for a signal or its children; a retry does not end that"`
+	Signal          string          `json:"signal,omitempty" doc:"the name of the signal that it waits for; in the lists of executions and groups, in events, and when a single execution is read"`
 	Missing         string          `json:"missing,omitempty" doc:"the handler or label that it, or the one before it, waits for and no running node has"`
 	Attempt         int             `json:"attempt" doc:"number of the current or newest attempt; 0: nothing was called"`
 	FencingToken    uint64          `json:"fencing_token" doc:"of the newest attempt"`
@@ -30,7 +31,7 @@ type Execution struct {
 	OutputTruncated bool            `json:"output_truncated,omitempty" doc:"the output was longer"`
 	Error           string          `json:"error,omitempty" doc:"of the newest attempt"`
 	CreatedAt       time.Time       `json:"created_at,omitzero" doc:"when it was committed"`
-	ReadyAt         time.Time       `json:"ready_at,omitzero" doc:"when its current or next attempt may start"`
+	ReadyAt         time.Time       `json:"ready_at,omitzero" doc:"when its current or next attempt may start; in a wait for a signal, the timeout; absent in a wait without one"`
 	EndedAt         time.Time       `json:"ended_at,omitzero" doc:"when its end was committed"`
 	Attempts        []Attempt       `json:"attempts" doc:"the first and the newest nine"`
 	RunningLog      string          `json:"running_log,omitempty" doc:"what the running attempt has logged, a few seconds late; not in lists"`
@@ -40,7 +41,7 @@ type Execution struct {
 	CountIsFloor    bool            `json:"count_is_floor,omitempty" doc:"there may be more"`
 	Progress        *Progress       `json:"progress,omitempty" doc:"how far it has come, if its handler says so"`
 	HasCheckpoint   bool            `json:"has_checkpoint,omitempty" doc:"its next attempt continues from a checkpoint, or after its steps"`
-	Steps           []Step          `json:"steps,omitempty" doc:"the steps that it has finished, and its sleeps, oldest first; not in lists, and not after a success"`
+	Steps           []Step          `json:"steps,omitempty" doc:"the steps that it has finished, and its sleeps and waits, oldest first; not in lists, and not after a success"`
 	HasPayload      bool            `json:"has_payload,omitempty" doc:"a trigger with a payload of its own, which is kept"`
 	PayloadPreview  *Preview        `json:"payload_preview,omitempty" doc:"in a list with payloads=true, if the caller may read it; absent once the payloads of a page exceed 32 MiB"`
 	Parents         int             `json:"parents,omitempty" doc:"how many executions it follows"`
@@ -67,14 +68,15 @@ type Progress struct {
 	At    time.Time `json:"at" doc:"when it was committed"`
 }
 
-// Step is a step that an execution has finished, or a sleep that it has begun.
+// Step is a step that an execution has finished, or a sleep or a wait that it has begun.
 type Step struct {
-	Name      string    `json:"name" doc:"as the handler calls it"`
-	At        time.Time `json:"at" doc:"when the step ended, or the sleep began"`
-	Until     time.Time `json:"until,omitzero" doc:"the end of a sleep; absent: it is a step"`
-	Failed    bool      `json:"failed,omitempty" doc:"the step has failed for good"`
-	Error     string    `json:"error,omitempty" doc:"the text of a failed step's error; at most 4 KiB, or 200 bytes if the steps need the room"`
-	Unhandled bool      `json:"unhandled,omitempty" doc:"its error has ended an attempt, so a redrive repeats it; absent for a failed step: the handler has gone on, and only failed_steps repeats it"`
+	Name      string          `json:"name" doc:"as the handler calls it"`
+	At        time.Time       `json:"at" doc:"when the step ended, or the sleep or wait began"`
+	Until     time.Time       `json:"until,omitzero" doc:"the end of a sleep, or the timeout of a wait; absent for a step, and without a timeout"`
+	Waiting   chronos.Waiting `json:"waiting,omitempty" doc:"marks a wait, also one that is over: signal for Await, and children for AwaitAll"`
+	Failed    bool            `json:"failed,omitempty" doc:"the step has failed for good"`
+	Error     string          `json:"error,omitempty" doc:"the text of a failed step's error; at most 4 KiB, or 200 bytes if the steps need the room"`
+	Unhandled bool            `json:"unhandled,omitempty" doc:"its error has ended an attempt, so a redrive repeats it; absent for a failed step: the handler has gone on, and only failed_steps repeats it"`
 }
 
 // Attempt is one call of an execution's handler.

@@ -10,7 +10,7 @@ type GroupInJob struct {
 	Unfinished int            `json:"unfinished" doc:"how many executions are unfinished; each is in one of the five phases of executions:unfinished"`
 	Due        int            `json:"due" doc:"their time has come, and they wait for something else"`
 	Booked     int            `json:"booked" doc:"they wait for the time of their first attempt"`
-	Sleeping   int            `json:"sleeping" doc:"their handlers sleep"`
+	Sleeping   int            `json:"sleeping" doc:"their handlers sleep, or wait for a signal or their children"`
 	Retrying   int            `json:"retrying" doc:"they wait for the time of a further attempt"`
 	Running    int            `json:"running" doc:"a node runs them"`
 	Failed     int            `json:"failed" doc:"how many have failed, timed out or been lost, and are not dismissed"`
