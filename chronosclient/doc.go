@@ -6,6 +6,7 @@
 //	err = mail.Enqueue(ctx, order)
 //
 // [TypedJob.Trigger] takes options, such as a time or a key, and returns the item. [Client.Wait] waits for its result.
+// [TypedJob.Signal] sends a value to an item whose handler waits for it.
 //
 // Each call repeats its request through elections, deployments and lost answers until its context ends, so give the
 // context a deadline. The call takes effect only once, however often it sends its request. A call that fails has changed
@@ -26,7 +27,8 @@
 // Each write has an ID by which the nodes recognize a repeat. After they have forgotten the ID, an item is still
 // protected by its key, and Put and Delete by the job's version. If a doubt remains, as for an item that has had no
 // answer for 14 minutes, the error matches [ErrConflict] and [ErrUncertain]. Such a late repeat can erase again, set or
-// remove a schedule again, or create a job or an item that was removed meanwhile.
+// remove a schedule again, or create a job or an item that was removed meanwhile. A signal is protected only by
+// its name, so its repeat can reach a new item that has the key of an erased one.
 //
 // [the client]: https://github.com/chronos-go/chronos/blob/main/docs/queue.md#enqueue-from-another-process
 package chronosclient

@@ -31,6 +31,8 @@ func workers() *httptest.Server {
 	answer("GET /api/v1/executions", 200, `{"items": [{"id": "mail:1", "error": "no such mailbox", "due": "2027-01-01T00:00:00Z"}]}`)
 	answer("GET /api/v1/executions/mail:1:payload", 200, `{"payload": "{\"ID\":\"17\"}"}`)
 	answer("POST /api/v1/executions:cancel", 200, `{"count": 1}`)
+	answer("POST /api/v1/jobs/orders:signal", 204, "")
+	answer("POST /api/v1/executions/orders:1:signal", 204, "")
 	answer("POST /api/v1/groups:erase", 200, `{"count": 3}`)
 	answer("POST /api/v1/jobs/report/4711:erase", 204, "")
 	answer("/api/v1/jobs/report/ann", 200, job)

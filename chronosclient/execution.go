@@ -22,7 +22,7 @@ type Execution struct {
 
 	Status  Status `json:"status"`
 	Reason  string `json:"reason"`  // why it has ended with this status, such as "replaced"
-	Waiting string `json:"waiting"` // what a pending execution waits for, such as "paused"
+	Waiting string `json:"waiting"` // what a pending execution waits for, such as "paused", "signal" or "children"
 	Missing string `json:"missing"` // the handler or label that it needs, and that no running node has
 
 	Attempt  int       `json:"attempt"`  // number of the current or newest attempt, from 1
@@ -32,7 +32,7 @@ type Execution struct {
 	Output          []byte `json:"output_base64"` // what the handler has set; TriggerAll and Executions leave it out
 	OutputTruncated bool   `json:"output_truncated"`
 
-	ReadyAt time.Time `json:"ready_at"` // when its current or next attempt may start
+	ReadyAt time.Time `json:"ready_at"` // when its current or next attempt may start; zero in a wait without a timeout
 	EndedAt time.Time `json:"ended_at"`
 
 	// Duplicate reports whether TriggerRequest.Key was already in use, or TriggerRequest.Unique has found an unfinished

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"time"
 )
@@ -184,7 +185,7 @@ func typedSchedule[T any](stored GroupSchedule[[]byte], err error) (GroupSchedul
 		return out, err
 	}
 	if err := json.Unmarshal(stored.Payload, &out.Payload); err != nil {
-		return out, invalid("payload", "cannot be decoded: "+withoutValues[T](err))
+		return out, invalid("payload", "cannot be decoded: "+withoutValues(reflect.TypeFor[T](), err))
 	}
 	return out, nil
 }

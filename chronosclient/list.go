@@ -13,6 +13,7 @@ import (
 type Query struct {
 	Job        string
 	Group, Key string   // of the TriggerRequest
+	AwaitedBy  string   // the ID of a parent, whose children it selects
 	Status     []Status // one of these
 	Origin     string   // as in Execution.Origin
 	// NeverRan selects the due times, and the runs after other jobs, that were skipped, missed or dropped.
@@ -34,7 +35,7 @@ func (q Query) values() url.Values {
 	if q.Limit != 0 {
 		v.Set("limit", strconv.Itoa(min(q.Limit, pageSize)))
 	}
-	for name, text := range map[string]string{"job": q.Job, "group": q.Group, "key": q.Key, "origin": q.Origin} {
+	for name, text := range map[string]string{"job": q.Job, "group": q.Group, "key": q.Key, "awaited_by": q.AwaitedBy, "origin": q.Origin} {
 		if text != "" {
 			v.Set(name, text)
 		}

@@ -76,14 +76,13 @@ func marshalPayload[T any](payload T) ([]byte, error) {
 		data, err = marshalUnescaped(&payload)
 	}
 	if err != nil {
-		return nil, invalid("payload", "cannot be stored as JSON: "+withoutValues[T](err))
+		return nil, invalid("payload", "cannot be stored as JSON: "+withoutValues(reflect.TypeFor[T](), err))
 	}
 	return data, nil
 }
 
 // withoutValues describes an error of encoding/json by types. Its own text may quote the payload, which logs must not get.
-func withoutValues[T any](err error) string {
-	t := reflect.TypeFor[T]()
+func withoutValues(t reflect.Type, err error) string {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		t = e.Type
 	} else if e, ok := errors.AsType[*json.MarshalerError](err); ok {

@@ -19,6 +19,12 @@ func (t *oneRow) Void(context.Context, relays.Line, bool) ([]string, error) {
 	return []string{"key"}, nil
 }
 
+func (*oneRow) FindItem(context.Context, string, string) (*relays.WaitingItem, error) {
+	return nil, nil
+}
+func (*oneRow) EraseSignals(context.Context, []relays.Line) error { return nil }
+func (*oneRow) Refusals() []relays.Refusals                       { return nil }
+
 func TestCancelGroupReachesAnOutbox(t *testing.T) {
 	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
 		p := proxied{r.T, r.Ctx, r.Scheduler, c, "ann", b.repeat}

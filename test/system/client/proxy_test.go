@@ -126,6 +126,15 @@ var repeatedCalls = map[string]func(p proxied){
 		p.repeat(true, p.remove)
 		equal(p.T, "before a deletion", errOf(p.c.Trigger(p.ctx, p.name, request{})), nil)
 	},
+	"signal-before-the-end": func(p proxied) {
+		p.putTheirs()
+		id := must(p.s.Trigger(p.ctx, p.name, chronos.TriggerRequest{Key: "k", At: time.Now().Add(time.Hour)})).ID
+		p.repeat(true, nothing)
+		equal(p.T, "by ID", p.c.Signal(p.ctx, id, "approved", nil), nil)
+		p.repeat(true, func() { equal(p.T, "cancel", p.s.Cancel(p.ctx, id), nil) })
+		equal(p.T, "by key", chronosclient.For[int](p.c, p.name).Signal(p.ctx, "k", "paid", 1), nil)
+		p.wantConflict(p.c.Signal(p.ctx, id, "shipped", nil), false)
+	},
 	"triggers-before-an-erasure": func(p proxied) {
 		p.putTheirs()
 		later := time.Now().Add(time.Hour)
