@@ -25,9 +25,10 @@ IDs of executions are in "chronos runs --verbose".
 A waiting run ends at once. A running one is asked to stop, and ends when its
 handler returns. The schedule goes on; "chronos pause" stops it.
 
-Pending runs include those that are booked for later, and those that sleep.
---dry-run counts them, and --due leaves them alone. To cancel only the runs that
-are retrying after a certain error, use --error-part instead of --due.`,
+Pending runs include those that are booked for later, and those that sleep or
+wait for a signal or their children. --dry-run counts them, and --due leaves
+them alone. To cancel only the runs that are retrying after a certain error, use
+--error-part instead of --due. Canceling a parent also cancels its children.`,
 		Example: `  chronos cancel orders:0d5c2e6f0b1f8000-7k2m
   chronos cancel reminders --all --group order/17
   chronos cancel import --all --dry-run

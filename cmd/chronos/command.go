@@ -126,7 +126,7 @@ func (c *command) root() *cobra.Command {
 	flags.BoolVar(&c.json, "json", false, "write JSON, for programs")
 	_ = root.MarkPersistentFlagDirname("dir") // fails only for a flag that does not exist
 	root.AddCommand(
-		c.statusCommand(), c.kindsCommand(), c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.changesCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.retryCommand(), c.dismissCommand(), c.cancelCommand(),
+		c.statusCommand(), c.kindsCommand(), c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.changesCommand(), c.nextCommand(), c.triggerCommand(), c.signalCommand(), c.redriveCommand(), c.retryCommand(), c.dismissCommand(), c.cancelCommand(),
 		c.pauseCommand(), c.resumeCommand(), c.pausedGroupsCommand(), c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
 		c.schedulesCommand(), c.scheduleCommand(), c.unscheduleCommand(), c.endGroupCommand(), c.eraseCommand(), c.recoverCommand(), c.membersCommand(),
 		c.raiseLevelCommand(), c.versionCommand(),

@@ -114,7 +114,7 @@ other commands. Those with a finding come first.
   TAKES    the median duration in those minutes; of rare runs, in an hour or day
   WAS      that in the week before the last day
   BOOKED   runs for a later time
-  ASLEEP   runs whose handlers sleep`,
+  ASLEEP   runs whose handlers sleep, or wait for a signal or their children`,
 		Example: `  chronos kinds
   chronos kinds --json | jq '.items[] | {name, backlog, done_at}'`,
 		Args: cobra.NoArgs,

@@ -29,6 +29,7 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 		Example: `  chronos runs
   chronos runs nightly-report --failed --verbose
   chronos runs reminders --group order/17
+  chronos runs --awaited-by import:0d5c2e6f0b1f8000-7k2m --failed
   chronos runs --payload-part ada@example.com
   chronos runs --status missed --status skipped -n 50`,
 		Args: mayHave("the ID of a job"), ValidArgsFunction: c.completeJobs,
@@ -122,7 +123,11 @@ func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, ver
 		t.add(cell{text: c.formatTime(cmp.Or(x.At, x.Due))}, cell{text: x.Job}, cell{text: x.Group}, cell{text: x.Key},
 			cell{string(x.Status), toneOf(x.Status)}, cell{text: attemptDuration(x)}, cell{text: reasonOf(x)})
 		if verbose {
-			t.addBelow(append([]string{escapeUnprintable(x.ID)}, x.lastLines()...))
+			below := []string{escapeUnprintable(x.ID)}
+			if x.Waiting == "children" {
+				below = append(below, escapeUnprintable("its children: "+childrenCommand(x)))
+			}
+			t.addBelow(append(below, x.lastLines()...))
 		}
 		return nil
 	})

@@ -98,8 +98,8 @@ func pendingText(x run) string {
 	switch {
 	case x.Missing != "":
 		return "no node has " + x.Missing
-	case x.Sleeping:
-		return "sleeps, " + dueText(x.ReadyAt)
+	case x.Sleeping, x.isInWait():
+		return sleepText(x)
 	case x.Waiting == "instant" && x.Error != "":
 		return "retry " + dueText(x.ReadyAt) + ": " + firstLine(x.Error)
 	case x.Waiting == "instant":

@@ -34,7 +34,7 @@ type selection struct {
 	statuses, labels         []string
 	group, key, since, until string
 	errorLike, errorPart     string
-	payloadPart              string
+	payloadPart, awaitedBy   string
 	origin, dueFrom, dueTo   string
 	neverRan, owed           bool
 	expired, unexpired       bool
@@ -46,7 +46,7 @@ type selection struct {
 // selectionFlags are the names of those flags.
 var selectionFlags = []string{
 	"status", "kind", "label", "group", "key", "since", "until", "error", "error-part", "due", "dismissed", "never-ran", "owed", "origin",
-	"due-from", "due-to", "expired", "kept-steps", "unexpired", "payload-part",
+	"due-from", "due-to", "expired", "kept-steps", "unexpired", "payload-part", "awaited-by",
 }
 
 // addTo adds the flags to a command that works on runs with some statuses.
@@ -59,6 +59,7 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	flags.StringVar(&s.kind, "kind", "", "only runs of this `HANDLER` or host of webhooks, as \"chronos kinds\" names it")
 	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
 	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
+	flags.StringVar(&s.awaitedBy, "awaited-by", "", "only the children of this `EXECUTION`")
 	flags.StringVar(&s.errorLike, "error", "", "only runs with this whole `ERROR`; its numbers, IDs and addresses may differ. For a part, use --error-part")
 	flags.StringVar(&s.errorPart, "error-part", "", "only runs whose error contains this `TEXT`, in any case")
 	flags.StringVar(&s.payloadPart, "payload-part", "", "only runs whose payload contains this `TEXT`, in any case; an item that has succeeded has none. It reads every payload, for a change several times")
@@ -95,7 +96,7 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 	for _, f := range []struct{ flag, param, value string }{
 		{"group", "group", s.group}, {"key", "key", s.key}, {"error", "error_group", s.errorLike}, {"error-part", "error", s.errorPart},
 		{"since", "", s.since}, {"until", "", s.until}, {"due-from", "", s.dueFrom}, {"due-to", "", s.dueTo}, {"origin", "origin", s.origin},
-		{"payload-part", "payload", s.payloadPart},
+		{"payload-part", "payload", s.payloadPart}, {"awaited-by", "awaited_by", s.awaitedBy},
 	} {
 		if f.value == "" && s.cmd.Flags().Changed(f.flag) {
 			return nil, usageError("--" + f.flag + " is empty")
@@ -103,6 +104,9 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		if f.value != "" && f.param != "" {
 			query.Set(f.param, f.value)
 		}
+	}
+	if s.awaitedBy != "" && !isExecution(s.awaitedBy) {
+		return nil, usageError(fmt.Sprintf(`--awaited-by is %q; give the ID of an execution, as "chronos runs --verbose" shows it`, s.awaitedBy))
 	}
 	if err := s.addSwitches(query); err != nil {
 		return nil, err

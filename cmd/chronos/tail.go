@@ -173,7 +173,7 @@ func (e event) describe() (text string, color tone, minor bool) {
 			return fmt.Sprintf("attempt %d was interrupted, and is repeated", x.Attempt), yellow, false
 		}
 		if x.Sleeping {
-			return "sleeps, " + dueText(x.ReadyAt), plain, false
+			return sleepText(*x), plain, false
 		}
 		if x.lastAttempt().Reason == "postponed" {
 			return fmt.Sprintf("attempt %d asked to run again %s", x.Attempt, fromNow(x.ReadyAt)), plain, false

@@ -187,7 +187,7 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 	verdict, _ := a.verdictOn(ctx, j, s) // the rest helps without it
 	e.keepVerdict(verdict, func(f finding) bool { return s.isHinderedBy(f) || f.Code == string(findings.Trouble) })
 	e.aboutScheduler(s)
-	e.aboutUnfinished(x)
+	_ = e.aboutUnfinished(ctx, a, x) // its finding is there even without the count of the children
 	for _, f := range forPerson(slices.Concat(e.verdict, e.findings), false) {
 		if f.Do != "" {
 			f.Text += " To do: " + f.Do + "."
@@ -205,6 +205,8 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 func (c *command) reportRun(x run, unfinishedText string) error {
 	text := outcomeText(x)
 	switch {
+	case x.isInWait():
+		text = x.Job + " " + sleepText(x)
 	case !x.Final && x.ReadyAt.After(time.Now().Add(time.Second)):
 		text = x.Job + " is " + dueText(x.ReadyAt)
 	case x.Waiting == "paused" || (x.Status == "pending" && x.Missing != ""):

@@ -60,7 +60,9 @@ func (e *explanation) aboutRun(ctx context.Context, a *api, x run) error {
 	subject := "The " + e.command.subjectOf(x)
 	switch {
 	case !x.Final:
-		e.aboutUnfinished(x)
+		if err := e.aboutUnfinished(ctx, a, x); err != nil {
+			return err
+		}
 	case isAmong(x.Status, unsuccessful) && x.Reason != "replaced" && !x.Dismissed:
 		e.addFinding("failed", repair.advice(afterFix, x.ID, ""), "%s %s: %s%s", subject, failureVerb(x), sentence(reasonOf(x)), expiryNote(x))
 		e.findings[len(e.findings)-1].Output = x.lastLines()
@@ -79,15 +81,20 @@ func (e *explanation) aboutRun(ctx context.Context, a *api, x run) error {
 
 // aboutUnfinishedWithSteps is aboutUnfinished for a run from a list, with its time line.
 func (e *explanation) aboutUnfinishedWithSteps(ctx context.Context, a *api, x run) error {
-	e.aboutUnfinished(x)
+	if err := e.aboutUnfinished(ctx, a, x); err != nil {
+		return err
+	}
 	x, err := a.withSteps(ctx, x)
 	e.findings[len(e.findings)-1].setTimeline(x)
 	return err
 }
 
 // aboutUnfinished adds a finding that says where an unfinished run is running, or what it waits for.
-func (e *explanation) aboutUnfinished(x run) {
+func (e *explanation) aboutUnfinished(ctx context.Context, a *api, x run) error {
 	subject := "The " + e.command.subjectOf(x)
+	if x.isInWait() && x.Missing == "" {
+		return e.aboutWait(ctx, a, subject, x)
+	}
 	parallel := e.job.Definition.Parallel
 	inParallel := parallel > 0 && x.Waiting == "overlap" && x.Origin == "trigger" && x.Group == ""
 	retryAdvice := noAdvice
@@ -136,6 +143,7 @@ func (e *explanation) aboutUnfinished(x run) {
 	default:
 		e.addFinding("due", noAdvice, "%s is due.", subject)
 	}
+	return nil
 }
 
 // retryCommand returns the command that ends the wait of a run, and of the others that the question covers.

@@ -40,7 +40,14 @@ type moment struct {
 
 func (c *command) momentOfStep(s apijson.Step) moment {
 	text := fmt.Sprintf("%q", s.Name)
-	if !s.Until.IsZero() {
+	switch {
+	case s.Waiting == "children":
+		text += ", a wait for children"
+	case s.Waiting == "signal" && s.Until.IsZero():
+		text += ", a wait for the signal, without a timeout"
+	case s.Waiting == "signal":
+		text += ", a wait for the signal, at most until " + c.formatTime(s.Until)
+	case !s.Until.IsZero():
 		text += ", a sleep until " + c.formatTime(s.Until)
 	}
 	if s.Failed {
@@ -66,7 +73,7 @@ func momentOfAttempt(a apijson.Attempt) moment {
 	return moment{at: a.Ended, text: fmt.Sprintf("attempt %d %s", a.Number, outcome)}
 }
 
-// timelineLines returns the newest steps, sleeps and ends of attempts in the order of time, ready to print. It keeps older
+// timelineLines returns the newest steps, sleeps, waits and ends of attempts in the order of time, ready to print. It keeps older
 // steps that have failed, because the cause of a run's failure may be there.
 func (c *command) timelineLines(steps []apijson.Step, attempts []apijson.Attempt) []string {
 	var moments []moment
