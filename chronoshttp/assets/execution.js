@@ -3,6 +3,7 @@
 import { at, complainIn, count, executionHref, executionsHref, facts, groupHref, h, jobLink, path, plural, section, span, swap, table, when } from './dom.js';
 import { get, may } from './api.js';
 import { lasted, lateness } from './charts.js';
+import { childCounter, childrenCard } from './children.js';
 import { isSettled, outcome } from './execution_outcome.js';
 import { story } from './execution_story.js';
 import { pauseOf } from './groups.js';
@@ -29,6 +30,7 @@ export function executionPage(id) {
   const error = h('div'); const head = h('div', { class: 'head' }, h('h1', null, 'Execution'));
   const top = steadyPart('outcome'); const history = steadyPart('story');
   const about = h('section', { class: 'card', 'aria-label': 'Summary' }); const inner = h('div'); const parents = h('div'); const followers = h('div');
+  const children = h('div', { id: 'children' }); const countChildren = childCounter();
   const output = textCard('Output'); const log = textCard('Log of the running attempt'); const payload = textCard('Payload');
   const again = () => update().catch(complainIn(error));
   let timer; let left = false; let read = null;
@@ -36,8 +38,8 @@ export function executionPage(id) {
   async function update() {
     clearTimeout(timer);
     const x = await get(base); const mayNeedHelp = x.status !== 'succeeded';
-    const [before, after, job, pause, settled] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`),
-      mayNeedHelp ? get(`/jobs/${path(x.job)}`).catch(unless(404)) : null, mayNeedHelp && x.group ? pauseOf(x.job, x.group) : null, isSettled(x)]);
+    const [before, after, job, pause, settled, childCounts] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`),
+      mayNeedHelp ? get(`/jobs/${path(x.job)}`).catch(unless(404)) : null, mayNeedHelp && x.group ? pauseOf(x.job, x.group) : null, isSettled(x), countChildren(x).catch(unless(403))]);
     if (!x.has_payload || !x.attempt) read = null; // a newer trigger can replace one that has not started
     if (x.has_payload && may('payload')) read ??= await get(`${base}:payload`).catch(unless(403));
     clearTimeout(timer);
@@ -49,6 +51,7 @@ export function executionPage(id) {
     top.show([lasting, awaitsRetry(x), job?.state.paused, job?.state.generation, pause, settled], () => outcome({ ...x, settled }, job, pause, again));
     history.show(lasting, () => story(x));
     swap(about, summary(x));
+    swap(children, childCounts && childrenCard(x, childCounts));
     swap(inner, internals(x));
     swap(parents, before && parentsCard(x, before.items));
     swap(followers, after && followersCard(after));
@@ -57,7 +60,7 @@ export function executionPage(id) {
     payload.show(read && (read.payload ?? read.payload_base64), payloadNote(x, read));
   }
 
-  const body = h('div', { hidden: true }, top.node, about, section('What has happened', history.node), log.node, payload.node, output.node, parents, followers,
+  const body = h('div', { hidden: true }, top.node, about, children, section('What has happened', history.node), log.node, payload.node, output.node, parents, followers,
     h('details', { class: 'card', id: 'details' }, h('summary', null, h('h2', null, 'Details'), h('span', { class: 'faint note' }, 'origin, node and versions')), inner));
   return {
     title: 'Execution', error, update, leave: () => { left = true; clearTimeout(timer); },
@@ -104,7 +107,8 @@ const summary = (x) => facts([
   x.group && ['Group', h('a', { href: groupHref(x.group), class: 'group', 'data-key': 'group' }, x.group)],
   x.key && ['Key', h('a', { href: executionsHref({ key: x.key }), 'data-key': 'key' }, x.key)], ['Due', when(x.at || x.due)],
   x.count > 1 && ['Covers', [`${x.count_is_floor ? 'at least ' : ''}${plural(x.count, 'due time')} up to `, at(x.range_to)]],
-  x.status === 'pending' && x.ready_at && x.ready_at !== x.at && [x.sleeping ? 'Wakes up' : 'Not before', when(x.ready_at)], x.ended_at && ['Ended', when(x.ended_at)],
+  x.waiting === 'signal' ? ['Timeout of its wait', x.ready_at ? when(x.ready_at) : 'none']
+    : x.status === 'pending' && x.ready_at && x.ready_at !== x.at && [x.sleeping ? 'Wakes up' : 'Not before', when(x.ready_at)], x.ended_at && ['Ended', when(x.ended_at)],
   x.progress && ['Progress', [`${count(x.progress.done)}${x.progress.total ? ` of ${count(x.progress.total)}` : ''}, `, at(x.progress.at)]],
   x.max_attempts > 0 && ['Own limit', plural(x.max_attempts, 'attempt')], x.timeout && ['Own timeout', x.timeout],
   x.actor && ['Requested by', x.actor], x.note && ['Note', x.note], x.canceled_by && ['Canceled by', x.canceled_by], x.redriven_by && ['Run again by', x.redriven_by],

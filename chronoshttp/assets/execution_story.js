@@ -1,4 +1,4 @@
-// The attempts, steps and sleeps of an execution on one time line.
+// The attempts, steps, sleeps and waits of an execution on one time line.
 
 import { at, chip, h, plural, span } from './dom.js';
 import { noAttemptText, statusChip, stepErrorText } from './status.js';
@@ -7,9 +7,17 @@ const entry = (kind, time, ...what) => h('li', { class: kind }, time ? at(time) 
 const scrolling = (name, text) => text && h('pre', { tabindex: 0, role: 'region', 'aria-label': name }, text);
 const between = (from, to) => span(Date.parse(to) - Date.parse(from));
 
+// waitEntry cannot say how an earlier wait has ended, because a step has only the name and the timeout.
+function waitEntry(x, s, name) {
+  const isOpen = x.waiting === s.waiting && s === x.steps.findLast((other) => other.waiting === s.waiting);
+  const what = s.waiting === 'children' ? ['its children ', name] : ['the signal ', name, s.until ? [', at most until ', at(s.until)] : ', without a timeout'];
+  return entry('sleep', s.at, h('div', null, isOpen ? 'Waits for ' : 'A wait for ', what));
+}
+
 // stepEntry has no result of the step, which is as private as a payload.
 function stepEntry(x, s) {
   const name = h('strong', null, s.name);
+  if (s.waiting) return waitEntry(x, s, name);
   if (s.until) return entry('sleep', s.at, h('div', null, 'Sleep ', name, x.sleeping && s.until === x.ready_at ? ': sleeps until ' : ': a sleep until ', at(s.until)));
   return entry(s.failed ? 'failed' : 'succeeded', s.at, h('div', null, 'Step ', name, ' ', s.failed ? chip('failed') : chip('succeeded', 'done')), s.error && h('div', { class: 'wrong' }, stepErrorText(s)));
 }
@@ -22,6 +30,7 @@ const attemptEntry = (a) => entry(a.status, a.ended,
 
 // lastEntry is for what no attempt tells: the next attempt, or an end without one.
 function lastEntry(x) {
+  if (x.waiting === 'signal' && x.ready_at) return entry('ahead', x.ready_at, h('div', null, 'The wait times out, unless the signal comes'));
   if (x.status === 'pending') return x.attempts.length > 0 && x.ready_at && entry('ahead', x.ready_at, h('div', null, x.sleeping ? 'It wakes up' : 'The next attempt may start'));
   return x.final && x.attempts.at(-1)?.status !== x.status && entry(x.status, x.ended_at, h('div', null, 'It has ended ', statusChip(x)));
 }
@@ -43,5 +52,5 @@ export function story(x) {
   const created = entry('', x.created_at || x.due, h('div', null, x.origin === 'trigger' ? 'Triggered' : 'Created', x.actor && ` by ${x.actor}`));
   return [h('ol', { class: 'story' }, created, entries, takeSteps(() => true), lastEntry(x)),
     !attempts.length && h('p', { class: 'faint remark' }, noAttemptText(x)),
-    x.status === 'succeeded' && attempts.length > 1 && h('p', { class: 'faint remark' }, 'Chronos keeps no steps or sleeps of an execution that has succeeded.')];
+    x.status === 'succeeded' && attempts.length > 1 && h('p', { class: 'faint remark' }, 'Chronos keeps no steps, sleeps or waits of an execution that has succeeded.')];
 }

@@ -26,7 +26,7 @@ const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 
 
 // ofLinks has the filters without a field, which the links of findings and resumes set.
 const ofLinks = { origin: '', due_from: '', due_to: '', since: '' };
-const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text', 'payload', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)];
+const names = ['stage', 'kind', 'job', 'group', 'key', 'awaited_by', 'status', 'ended', 'from', 'to', 'error', 'text', 'payload', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)];
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
@@ -51,7 +51,7 @@ function scopeOf(f) {
   const length = periods.find(([period]) => period === f.ended)[2];
   const ends = f.ended === 'between' ? { ended_from: instant(f.from), ended_to: instant(f.to) } : { ended_from: length && instant(now() - length) };
   if (f.since && !(Date.parse(ends.ended_from) > Date.parse(f.since))) ends.ended_from = f.since;
-  return { kind: f.kind, job: f.job, group: f.group, key: f.key, error: f.text, payload: f.payload, ...ends };
+  return { kind: f.kind, job: f.job, group: f.group, key: f.key, awaited_by: f.awaited_by, error: f.text, payload: f.payload, ...ends };
 }
 
 // selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
@@ -64,7 +64,8 @@ const selectionOf = (f) => ({
 function inWords(f) {
   const period = f.ended === 'between' ? [f.from && `from ${f.from.replace('T', ' ')}`, f.to && `until ${f.to.replace('T', ' ')}`].filter(Boolean).join(' ')
     : f.ended && periods.find(([one]) => one === f.ended)[1];
-  return [f.job ? `of the job ${f.job}` : !f.kind && 'of all jobs', f.kind && `of the handler ${f.kind}`, f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
+  return [f.job ? `of the job ${f.job}` : !f.kind && 'of all jobs', f.kind && `of the handler ${f.kind}`, f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`,
+    f.awaited_by && `that are children of ${f.awaited_by}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
     f.never_ran && 'that never ran', f.owed && 'that no later run has made up for', f.origin && `with the origin ${f.origin}`,
     f.expired && (f.expired === 'true' ? 'that have expired' : 'that have not expired'), f.kept_steps && 'that have failed again with the errors of their failed steps',
     f.due_from && `and were due from ${absolute(new Date(f.due_from))}`, f.due_to && `up to ${absolute(new Date(f.due_to))}`, f.since && `that ended since ${absolute(new Date(f.since))}`,
@@ -191,7 +192,7 @@ export function executionsPage() {
     const all = n.count_is_floor ? 'all' : replaced ? `the other ${count(n.count - replaced)}` : n.count === 1 ? 'it' : `all ${count(n.count)}`;
     const label = (action) => (action === 'cancel' ? `Cancel ${all}` : asked.never_ran ? `Run ${all} now` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
     swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, nounOf(asked))}${asked.never_ran ? ' to run' : ''}`),
-      h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
+      h('p', { class: 'faint' }, inWords(asked), asked.awaited_by && [' ', h('a', { href: executionHref(asked.awaited_by), 'data-key': 'parent' }, 'Show the parent')], asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
       replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`),
       dismissed > 0 && h('p', { class: 'faint' }, `Somebody has dismissed ${n.count_is_floor ? 'at least ' : ''}${count(dismissed)} of them.`)),
     (n.count > replaced || n.count_is_floor || (!replaced && !asked.never_ran && found.items.length > 0)) && h('span', { class: 'buttons' },
@@ -230,7 +231,7 @@ function filterForm(f, choose) {
   const only = (name, text, ifTrue, ifFalse) => field(name, text, h('select', { on: { change: send } },
     h('option', { value: '' }, 'any'), h('option', { value: 'true' }, ifTrue), ifFalse && h('option', { value: 'false' }, ifFalse)));
   const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
-    f.kind ? exact('kind', 'Handler') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
+    f.kind ? exact('kind', 'Handler') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), f.awaited_by ? exact('awaited_by', 'Children of') : null, exact('text', 'Error contains'),
     may('payload') || f.payload ? exact('payload', 'Payload contains', 'text, then Enter') : null,
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
     field('status', 'Status', h('select', { on: { change: send } })), only('never_ran', 'Due times', 'never ran'), only('owed', 'Repair', 'still needed'),

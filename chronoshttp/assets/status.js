@@ -24,11 +24,16 @@ function lack(missing) {
   return `no node has ${missing.replace(/^one node with /, 'all of ')}`;
 }
 
+// shortened keeps a name from widening a column. The time line has all of it.
+const shortened = (name) => name.replace(/^(.{32}).{2,}$/su, '$1…');
+
 function pendingText(x) {
   const retry = x.stage === 'retrying';
   if (x.waiting === 'room' && x.missing) return retry ? 'retry waiting' : 'waiting';
   if (waits[x.waiting]) return `${retry ? 'retry ' : ''}${waits[x.waiting]}`;
   if (Date.parse(x.ready_at) < now() - 2000) return `${retry ? 'retry ' : ''}due, but not started`; // a pause holds it, or no node runs
+  if (x.waiting === 'signal') return x.signal ? `waiting for the signal “${shortened(x.signal)}”` : 'waiting for a signal';
+  if (x.waiting === 'children') return 'waiting for its children';
   if (x.sleeping) return 'sleeping';
   return retry ? 'waiting for a retry' : 'waiting for its time';
 }
