@@ -3,7 +3,9 @@ package chronos
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -153,6 +155,9 @@ func (w *childWait) storePart(ctx context.Context, body *raftfsm.AddChildren, pa
 		res, err = w.commit(ctx, body, max(w.s.now().UnixNano(), part[len(part)-1].Now))
 		return err == nil, err
 	})
+	if errors.Is(err, ErrDiskFull) {
+		return fmt.Errorf("the disk has room for only %d of %d children, and none is enqueued: %w", end-len(part), w.count, err)
+	}
 	if res.GetCode() != raftfsm.Code_CODE_INVALID || res.Count == 0 {
 		return err
 	}
@@ -165,6 +170,9 @@ func (w *childWait) storePart(ctx context.Context, body *raftfsm.AddChildren, pa
 	return invalid(field, "would wait behind its own parent %s; give it a Group and another Key, or another job", parent)
 }
 
+// roomPatience is how long an incomplete list waits to store its next part.
+const roomPatience = 5 * time.Minute
+
 // commit completes a command about the list, and commits it.
 func (w *childWait) commit(ctx context.Context, body *raftfsm.AddChildren, now int64) (res *raftfsm.Result, _ error) {
 	h := w.parent
@@ -172,6 +180,11 @@ func (w *childWait) commit(ctx context.Context, body *raftfsm.AddChildren, now i
 	body.Token = h.attempt.Token
 	body.Name = w.name
 	body.ChildJob = w.defined.job.ID
+	if body.Part > 0 { // the earlier parts may be what fills the disk, and only the end of the attempt frees their room
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, roomPatience)
+		defer cancel()
+	}
 	const waitsForRoom = true // an error would use up an attempt
 	err := h.persist(ctx, waitsForRoom, func() error {
 		c := w.s.commits.Call("")

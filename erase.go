@@ -165,6 +165,9 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 	if q.Group != "" {
 		remove = e.removeOfGroup
 	}
+	if err := e.removeUnborn(ctx, q); err != nil { // first, so that the list of executions has those that are created meanwhile
+		return err
+	}
 	for {
 		if err := remove(ctx, q); err != nil {
 			return err

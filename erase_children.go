@@ -28,6 +28,15 @@ func (e *erasure) removeChildren(ctx context.Context, q Query) error {
 	}
 }
 
+// removeUnborn removes the children with the group or job in q that parents have stored, and that are no executions yet.
+func (e *erasure) removeUnborn(ctx context.Context, q Query) error {
+	found, err := ledger.UnbornErasures(ctx, e.s.source(), q.Job, q.Group)
+	if err != nil {
+		return err
+	}
+	return e.commitAll(ctx, found)
+}
+
 // removeLists stops the children of some lists, and removes them.
 func (e *erasure) removeLists(ctx context.Context, lists []uint64) error {
 	stops := make([]*raftfsm.Erase, len(lists))

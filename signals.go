@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -156,6 +157,8 @@ func checkSignal(body *raftfsm.Signal) error {
 		return invalid("name", "is required")
 	case len(body.Value) > store.MaxStepBytes:
 		return invalid("payload", "has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(body.Value), store.MaxStepBytes)
+	case len(body.Value) > 0 && !json.Valid(body.Value): // no Await could read it, and no later signal could take its place
+		return invalid("payload", "is not JSON")
 	}
 	return checkText("name", body.Name, store.MaxStepName)
 }

@@ -101,6 +101,8 @@ type (
 	AddChildren = command.AddChildren
 	// AdvanceChildren continues the work on a list of children.
 	AdvanceChildren = command.AdvanceChildren
+	// ErasedUnborn are the triggers of a group in one part of a list of children.
+	ErasedUnborn = command.ErasedUnborn
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
 	KeepPayload = command.KeepPayload
 	// LeftOut says what an edit's new schedule does not run.
@@ -225,6 +227,7 @@ type (
 	Command_UnscheduleGroup = command.Command_UnscheduleGroup
 	Erase_GroupSchedule     = command.Erase_GroupSchedule
 	Erase_BareKey           = command.Erase_BareKey
+	Erase_Unborn            = command.Erase_Unborn
 	Erase_ChildList         = command.Erase_ChildList
 	Command_Signal          = command.Command_Signal
 	Command_TimeOut         = command.Command_TimeOut
@@ -263,6 +266,11 @@ func DecodeResult(raw []byte) (*Result, error) { return command.DecodeResult(raw
 
 // EncodeTriggers returns AddChildren.Triggers for some commands.
 func EncodeTriggers(triggers []*Command) ([]byte, error) { return command.EncodeTriggers(triggers) }
+
+// DecodeTriggers reverses EncodeTriggers, and checks that all commands trigger one job.
+func DecodeTriggers(data []byte, job string) ([]*Command, error) {
+	return command.DecodeTriggers(data, job)
+}
 
 // HasDefaultAge reports whether a job exists, and has no age limit of its own.
 func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }

@@ -37,7 +37,7 @@ func (t *Tx) PutBareKey(job string, k *BareKey) error {
 	if err := t.putUncached(bareHashKey(job, k.Hash), &BareKey{EndedAt: k.EndedAt}); err != nil {
 		return err
 	}
-	content := &BareKey{Execution: k.Execution, Generation: k.Generation, GroupHash: k.GroupHash, HadOutput: k.HadOutput, Signals: k.Signals}
+	content := &BareKey{Execution: k.Execution, Generation: k.Generation, GroupHash: k.GroupHash, HadOutput: k.HadOutput, Signals: k.Signals, AncestorGroups: k.AncestorGroups}
 	return t.putUncached(bareEndKey(job, k.EndedAt, k.Hash), content)
 }
 

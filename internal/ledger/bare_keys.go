@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,10 +56,11 @@ func bareKey(r *store.Reader, job, exec, key string) (found *store.BareKey, err 
 	return found, err
 }
 
-// BareKeyErasures returns the commands that erase the bare keys of a group. An index by group would add a third to
+// BareKeyErasures returns the commands that erase the bare keys of a group and its children. An index by group would add a third to
 // their size, so it reads all of the jobs that have had groups.
 func BareKeyErasures(r *store.Reader, group string) (found []*raftfsm.Erase, err error) {
 	hash := store.BareHash(group)
+	isErased := func(other []byte) bool { return bytes.Equal(other, hash) }
 	for job := ""; err == nil; {
 		if job, err = r.NextJobWithBareKeys(job); job == "" {
 			break
@@ -68,7 +70,7 @@ func BareKeyErasures(r *store.Reader, group string) (found []*raftfsm.Erase, err
 			continue
 		}
 		err = r.BareKeys(job, math.MinInt64, func(k *store.BareKey) bool {
-			if bytes.Equal(k.GroupHash, hash) {
+			if isErased(k.GroupHash) || slices.ContainsFunc(k.AncestorGroups, isErased) {
 				found = append(found, &raftfsm.Erase{Job: job, What: &raftfsm.Erase_BareKey{BareKey: k.Hash}})
 			}
 			return true

@@ -3,8 +3,10 @@ package ledger
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/chronos-go/chronos/internal/base/heap"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -140,13 +142,20 @@ func (m *childMerge) rowOf(finder *MissingFinder, job, exec string) (Row, error)
 // ListsToErase returns, in batches, the numbers of the lists of children that descend from a job or a group, and of those that an
 // erasure has marked and not yet emptied.
 func ListsToErase(ctx context.Context, s Source, job, group string) iter.Seq2[[]uint64, error] {
+	return listsWhere(ctx, s, func(l *store.ChildList) bool {
+		return (l.Erased && (l.Own > 0 || store.HasUnborn(l))) || store.DescendsFrom(l, job, group)
+	})
+}
+
+// listsWhere returns, in batches, the numbers of the lists of children that meet a condition.
+func listsWhere(ctx context.Context, s Source, meets func(*store.ChildList) bool) iter.Seq2[[]uint64, error] {
 	const listsPerPage = 10_000
 	var from uint64
 	return Pages(ctx, s, func(r *store.Reader) (batches [][]uint64, more bool, err error) {
 		var found []uint64
 		read := 0
 		err = r.ChildLists(from, func(list uint64, l *store.ChildList) bool {
-			if (l.Erased && (l.Own > 0 || store.HasUnborn(l))) || store.DescendsFrom(l, job, group) {
+			if meets(l) {
 				found = append(found, list)
 			}
 			from = list + 1
@@ -158,6 +167,40 @@ func ListsToErase(ctx context.Context, s Source, job, group string) iter.Seq2[[]
 		}
 		return batches, read == listsPerPage, err
 	})
+}
+
+// UnbornErasures returns the commands that erase the children of a job, or else of a group, which are stored and not yet created.
+func UnbornErasures(ctx context.Context, s Source, job, group string) (found []*raftfsm.Erase, _ error) {
+	for lists, err := range listsWhere(ctx, s, func(l *store.ChildList) bool { return store.HasUnborn(l) && (job == "" || job == l.Job) }) {
+		for i := 0; i < len(lists) && err == nil; i++ {
+			err = s.View(func(r *store.Reader) (err error) {
+				found, err = appendUnbornErasures(found, r, lists[i], group)
+				return err
+			})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+func appendUnbornErasures(found []*raftfsm.Erase, r *store.Reader, list uint64, group string) ([]*raftfsm.Erase, error) {
+	l, err := r.ChildList(list)
+	for n := l.GetFirstPart(); n < l.GetEndPart(); n++ {
+		part, err := r.Unborn(list, n)
+		if err != nil {
+			return nil, err
+		}
+		triggers, err := raftfsm.DecodeTriggers(part.GetData(), l.Job)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(triggers, func(c *raftfsm.Command) bool { return group == "" || c.GetTrigger().Group == group }) {
+			found = append(found, &raftfsm.Erase{What: &raftfsm.Erase_Unborn{Unborn: &raftfsm.ErasedUnborn{List: list, Part: n, Group: group}}})
+		}
+	}
+	return found, err
 }
 
 // OwnChildren lists the IDs of the executions that some lists have created, oldest first in each.

@@ -134,7 +134,7 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 			return nil
 		}
 	}
-	if full := p.diskFull || (p.stateFull && addsExecutions(r, e.DueEntry)); full && !runsOnFullDisk(r, e.Job) {
+	if p.waitsForRoom(r, e.DueEntry) {
 		p.agenda.revisitAt(e, t.now+fullDiskDelay) // so that it does not block the jobs that do run
 		return nil
 	}
@@ -155,13 +155,17 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 	return p.commandFor(r, e, t)
 }
 
-// addsExecutions reports whether the command for a due entry makes the state grow.
-func addsExecutions(r *store.Reader, e store.DueEntry) bool {
-	if e.Kind != store.DueChildren {
-		return e.Kind == store.DueTick
+// waitsForRoom reports whether a full disk holds the command for a due entry. A full state holds only those that add executions.
+func (p *Planner) waitsForRoom(r *store.Reader, e store.DueEntry) bool {
+	if !p.diskFull && !p.stateFull {
+		return false
 	}
-	l, _ := r.ChildList(store.ChildListOf(e)) // the state machine reports what cannot be read
-	return store.BearsChildren(l)
+	job, addsExecutions := e.Job, e.Kind == store.DueTick
+	if e.Kind == store.DueChildren {
+		l, _ := r.ChildList(store.ChildListOf(e)) // the state machine reports what cannot be read
+		job, addsExecutions = l.GetJob(), store.BearsChildren(l)
+	}
+	return (p.diskFull || addsExecutions) && !runsOnFullDisk(r, job)
 }
 
 // readyFrom returns from when on a node may get an execution that waits for a time. Only a job's scheduled run after its

@@ -465,3 +465,46 @@ func TestChildrenSurviveAKillAndARestore(t *testing.T) {
 		}
 	})
 }
+
+// The erased rows are in the part of the list that is stored, and not yet whole.
+func TestEraseReachesChildrenThatAreNotCreatedYet(t *testing.T) {
+	t.Parallel()
+	withImporter(t, chronos.Options{}, chronos.Job{}, func(r *rig.Node, p *importer) {
+		goOn := make(chan struct{})
+		p.request = func(row int) chronos.TriggerRequest {
+			if row == 402 {
+				<-goOn
+			}
+			return chronos.TriggerRequest{Group: fmt.Sprint("customer/", min(row, 403-row, 3))}
+		}
+		trigger(r.T, p.imports, 402, chronos.TriggerRequest{})
+		_, err := r.Erase(r.Ctx, "customer/3")
+		r.Must(err)
+		close(goOn)
+		pass(time.Minute)
+		p.want(r.T, "{4 398}")
+		wantCount(r, chronos.Query{Group: "customer/3"}, 0)
+	})
+}
+
+func TestIncompleteListGivesUpOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	full := rig.FullDisks(t)
+	withImporter(t, chronos.Options{Node: "one", Dir: t.TempDir()}, chronos.Job{}, func(r *rig.Node, p *importer) {
+		p.request = func(row int) chronos.TriggerRequest {
+			if row == 402 {
+				full.Store(new("one"))
+				time.Sleep(5 * time.Second)
+			}
+			return chronos.TriggerRequest{}
+		}
+		id := trigger(r.T, p.imports, 402, chronos.TriggerRequest{})
+		pass(6 * time.Minute)
+		full.Store(nil)
+		pass(10 * time.Second)
+		if x := wantStatus(r, id, chronos.StatusFailed); !strings.Contains(x.Error, "400 of 402") {
+			r.T.Errorf("the error is %q", x.Error)
+		}
+		wantCount(r, chronos.Query{Job: "rows"}, 0)
+	})
+}

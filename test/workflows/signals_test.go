@@ -253,10 +253,11 @@ func TestLimitsOfSignals(t *testing.T) {
 		id := p.order(r.T, "a", 0)
 		rig.WantField(r.T, r.Signal(r.Ctx, id, "", nil), "name")
 		rig.WantField(r.T, r.Signal(r.Ctx, id, strings.Repeat("n", 129), nil), "name")
-		rig.WantField(r.T, r.Signal(r.Ctx, id, "n", make([]byte, 256<<10+1)), "payload")
+		rig.WantField(r.T, r.Signal(r.Ctx, id, "n", bytes.Repeat([]byte("1"), 256<<10+1)), "payload")
 		rig.WantField(r.T, p.orders.Signal(r.Ctx, "", "n", 1), "key")
 		rig.WantField(r.T, p.orders.Signal(r.Ctx, "a", "n", struct{ hidden int }{1}), "value")
-		r.Must(r.Signal(r.Ctx, id, "large", make([]byte, 256<<10)))
+		rig.WantField(r.T, r.Signal(r.Ctx, id, "n", []byte("ok")), "payload")
+		r.Must(r.Signal(r.Ctx, id, "large", bytes.Repeat([]byte("1"), 256<<10)))
 		rig.WantError(r.T, p.pay("a", 1), chronos.ErrInvalid)
 		for i := range 999 {
 			r.Must(r.Signal(r.Ctx, id, fmt.Sprint(i), nil))

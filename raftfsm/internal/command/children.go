@@ -3,6 +3,8 @@ package command
 import (
 	"errors"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // EncodeTriggers returns AddChildren.Triggers for some commands.
@@ -29,4 +31,18 @@ func DecodeTriggers(data []byte, job string) ([]*Command, error) {
 		return nil, errors.New("a command is no trigger of the children's job")
 	}
 	return b.Commands, nil
+}
+
+// SelectTriggers returns data that DecodeTriggers has accepted with only some of its commands. It copies their bytes, so all
+// releases return the same.
+func SelectTriggers(data []byte, keep func(i int) bool) []byte {
+	var kept []byte
+	for i, rest := 0, Payload(data); len(rest) > 0; i++ {
+		_, _, size := protowire.ConsumeField(rest)
+		if keep(i) {
+			kept = append(kept, rest[:size]...)
+		}
+		rest = rest[size:]
+	}
+	return Seal(kept)
 }

@@ -4807,6 +4807,7 @@ type Erase struct {
 	//	*Erase_GroupSchedule
 	//	*Erase_BareKey
 	//	*Erase_ChildList
+	//	*Erase_Unborn
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4944,6 +4945,15 @@ func (x *Erase) GetChildList() uint64 {
 	return 0
 }
 
+func (x *Erase) GetUnborn() *ErasedUnborn {
+	if x != nil {
+		if x, ok := x.What.(*Erase_Unborn); ok {
+			return x.Unborn
+		}
+	}
+	return nil
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -4984,6 +4994,10 @@ type Erase_ChildList struct {
 	ChildList uint64 `protobuf:"varint,10,opt,name=child_list,json=childList,proto3,oneof"` // its number. The caller erases its children afterwards. From feature level 10 on
 }
 
+type Erase_Unborn struct {
+	Unborn *ErasedUnborn `protobuf:"bytes,11,opt,name=unborn,proto3,oneof"` // from feature level 10 on
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -5001,6 +5015,8 @@ func (*Erase_GroupSchedule) isErase_What() {}
 func (*Erase_BareKey) isErase_What() {}
 
 func (*Erase_ChildList) isErase_What() {}
+
+func (*Erase_Unborn) isErase_What() {}
 
 // ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
@@ -5063,6 +5079,67 @@ func (x *ErasedNotable) GetActor() bool {
 	return false
 }
 
+// ErasedUnborn are the triggers of a group in one part of a list of children.
+type ErasedUnborn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          uint64                 `protobuf:"varint,1,opt,name=list,proto3" json:"list,omitempty"`
+	Part          uint32                 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"` // "" = all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasedUnborn) Reset() {
+	*x = ErasedUnborn{}
+	mi := &file_raftfsm_command_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasedUnborn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasedUnborn) ProtoMessage() {}
+
+func (x *ErasedUnborn) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasedUnborn.ProtoReflect.Descriptor instead.
+func (*ErasedUnborn) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ErasedUnborn) GetList() uint64 {
+	if x != nil {
+		return x.List
+	}
+	return 0
+}
+
+func (x *ErasedUnborn) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+func (x *ErasedUnborn) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 // ErasedParent is the copy of an erased execution's result that a follower has.
 type ErasedParent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5074,7 +5151,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5086,7 +5163,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5099,7 +5176,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -5132,7 +5209,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5221,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5234,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -5223,7 +5300,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5235,7 +5312,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5248,7 +5325,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -5301,7 +5378,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5313,7 +5390,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5326,7 +5403,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Redrive) GetJob() string {
@@ -5390,7 +5467,7 @@ type MakeUp struct {
 
 func (x *MakeUp) Reset() {
 	*x = MakeUp{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5402,7 +5479,7 @@ func (x *MakeUp) String() string {
 func (*MakeUp) ProtoMessage() {}
 
 func (x *MakeUp) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5415,7 +5492,7 @@ func (x *MakeUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MakeUp.ProtoReflect.Descriptor instead.
 func (*MakeUp) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MakeUp) GetJob() string {
@@ -5489,7 +5566,7 @@ type KeepPayload struct {
 
 func (x *KeepPayload) Reset() {
 	*x = KeepPayload{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5501,7 +5578,7 @@ func (x *KeepPayload) String() string {
 func (*KeepPayload) ProtoMessage() {}
 
 func (x *KeepPayload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5514,7 +5591,7 @@ func (x *KeepPayload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepPayload.ProtoReflect.Descriptor instead.
 func (*KeepPayload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *KeepPayload) GetJob() string {
@@ -5565,7 +5642,7 @@ type DropResults struct {
 
 func (x *DropResults) Reset() {
 	*x = DropResults{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5577,7 +5654,7 @@ func (x *DropResults) String() string {
 func (*DropResults) ProtoMessage() {}
 
 func (x *DropResults) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5590,7 +5667,7 @@ func (x *DropResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropResults.ProtoReflect.Descriptor instead.
 func (*DropResults) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DropResults) GetJob() string {
@@ -5625,7 +5702,7 @@ type NoteRetention struct {
 
 func (x *NoteRetention) Reset() {
 	*x = NoteRetention{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +5714,7 @@ func (x *NoteRetention) String() string {
 func (*NoteRetention) ProtoMessage() {}
 
 func (x *NoteRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +5727,7 @@ func (x *NoteRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRetention.ProtoReflect.Descriptor instead.
 func (*NoteRetention) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NoteRetention) GetSet() *store.Retention {
@@ -5680,7 +5757,7 @@ type Guard struct {
 
 func (x *Guard) Reset() {
 	*x = Guard{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5692,7 +5769,7 @@ func (x *Guard) String() string {
 func (*Guard) ProtoMessage() {}
 
 func (x *Guard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5705,7 +5782,7 @@ func (x *Guard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Guard.ProtoReflect.Descriptor instead.
 func (*Guard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Guard) GetFences() []uint32 {
@@ -5746,7 +5823,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5758,7 +5835,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5771,7 +5848,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Fence) GetNumber() uint32 {
@@ -5792,7 +5869,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5804,7 +5881,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5817,7 +5894,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Receipt) GetJob() string {
@@ -5849,7 +5926,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5861,7 +5938,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5874,7 +5951,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Signal) GetJob() string {
@@ -5932,7 +6009,7 @@ type TimeOut struct {
 
 func (x *TimeOut) Reset() {
 	*x = TimeOut{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5944,7 +6021,7 @@ func (x *TimeOut) String() string {
 func (*TimeOut) ProtoMessage() {}
 
 func (x *TimeOut) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5957,7 +6034,7 @@ func (x *TimeOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimeOut.ProtoReflect.Descriptor instead.
 func (*TimeOut) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TimeOut) GetJob() string {
@@ -6006,7 +6083,7 @@ type AddChildren struct {
 
 func (x *AddChildren) Reset() {
 	*x = AddChildren{}
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6018,7 +6095,7 @@ func (x *AddChildren) String() string {
 func (*AddChildren) ProtoMessage() {}
 
 func (x *AddChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6031,7 +6108,7 @@ func (x *AddChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddChildren.ProtoReflect.Descriptor instead.
 func (*AddChildren) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AddChildren) GetJob() string {
@@ -6100,7 +6177,7 @@ type AdvanceChildren struct {
 
 func (x *AdvanceChildren) Reset() {
 	*x = AdvanceChildren{}
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6112,7 +6189,7 @@ func (x *AdvanceChildren) String() string {
 func (*AdvanceChildren) ProtoMessage() {}
 
 func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6125,7 +6202,7 @@ func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceChildren.ProtoReflect.Descriptor instead.
 func (*AdvanceChildren) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AdvanceChildren) GetList() uint64 {
@@ -6144,7 +6221,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6156,7 +6233,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6169,7 +6246,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
 }
 
 // Result is the answer to one command.
@@ -6191,7 +6268,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6203,7 +6280,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6216,7 +6293,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Result) GetCode() Code {
@@ -6300,7 +6377,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6312,7 +6389,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6325,7 +6402,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -6357,7 +6434,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6369,7 +6446,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6382,7 +6459,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -6441,7 +6518,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6453,7 +6530,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6466,7 +6543,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -6524,7 +6601,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6536,7 +6613,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6549,7 +6626,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -6646,7 +6723,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6658,7 +6735,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6671,7 +6748,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Heard) GetNode() string {
@@ -7118,7 +7195,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fonly_details\x18\x02 \x01(\bR\vonlyDetails\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xa5\x03\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xe1\x03\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -7135,12 +7212,17 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bbare_key\x18\t \x01(\fH\x00R\abareKey\x12\x1f\n" +
 	"\n" +
 	"child_list\x18\n" +
-	" \x01(\x04H\x00R\tchildListB\x06\n" +
+	" \x01(\x04H\x00R\tchildList\x12:\n" +
+	"\x06unborn\x18\v \x01(\v2 .chronos.raftfsm.v1.ErasedUnbornH\x00R\x06unbornB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
 	"\x05texts\x18\x02 \x01(\bR\x05texts\x12\x14\n" +
-	"\x05actor\x18\x03 \x01(\bR\x05actor\"D\n" +
+	"\x05actor\x18\x03 \x01(\bR\x05actor\"L\n" +
+	"\fErasedUnborn\x12\x12\n" +
+	"\x04list\x18\x01 \x01(\x04R\x04list\x12\x12\n" +
+	"\x04part\x18\x02 \x01(\rR\x04part\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\"D\n" +
 	"\fErasedParent\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\"\xae\x01\n" +
@@ -7302,7 +7384,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -7355,47 +7437,48 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*BeginErasure)(nil),     // 48: chronos.raftfsm.v1.BeginErasure
 	(*Erase)(nil),            // 49: chronos.raftfsm.v1.Erase
 	(*ErasedNotable)(nil),    // 50: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedParent)(nil),     // 51: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 52: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 53: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 54: chronos.raftfsm.v1.Redrive
-	(*MakeUp)(nil),           // 55: chronos.raftfsm.v1.MakeUp
-	(*KeepPayload)(nil),      // 56: chronos.raftfsm.v1.KeepPayload
-	(*DropResults)(nil),      // 57: chronos.raftfsm.v1.DropResults
-	(*NoteRetention)(nil),    // 58: chronos.raftfsm.v1.NoteRetention
-	(*Guard)(nil),            // 59: chronos.raftfsm.v1.Guard
-	(*Fence)(nil),            // 60: chronos.raftfsm.v1.Fence
-	(*Receipt)(nil),          // 61: chronos.raftfsm.v1.Receipt
-	(*Signal)(nil),           // 62: chronos.raftfsm.v1.Signal
-	(*TimeOut)(nil),          // 63: chronos.raftfsm.v1.TimeOut
-	(*AddChildren)(nil),      // 64: chronos.raftfsm.v1.AddChildren
-	(*AdvanceChildren)(nil),  // 65: chronos.raftfsm.v1.AdvanceChildren
-	(*Barrier)(nil),          // 66: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 67: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 68: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 69: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 70: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 71: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 72: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 73: chronos.store.v1.Notable
-	(store.Status)(0),        // 74: chronos.store.v1.Status
-	(store.Reason)(0),        // 75: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 76: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 77: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 78: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 79: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 80: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 81: chronos.store.v1.Retry
-	(store.Awaited)(0),       // 82: chronos.store.v1.Awaited
-	(*store.Label)(nil),      // 83: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 84: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 85: chronos.store.v1.AttemptLog
-	(*store.Retention)(nil),  // 86: chronos.store.v1.Retention
+	(*ErasedUnborn)(nil),     // 51: chronos.raftfsm.v1.ErasedUnborn
+	(*ErasedParent)(nil),     // 52: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 53: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 54: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 55: chronos.raftfsm.v1.Redrive
+	(*MakeUp)(nil),           // 56: chronos.raftfsm.v1.MakeUp
+	(*KeepPayload)(nil),      // 57: chronos.raftfsm.v1.KeepPayload
+	(*DropResults)(nil),      // 58: chronos.raftfsm.v1.DropResults
+	(*NoteRetention)(nil),    // 59: chronos.raftfsm.v1.NoteRetention
+	(*Guard)(nil),            // 60: chronos.raftfsm.v1.Guard
+	(*Fence)(nil),            // 61: chronos.raftfsm.v1.Fence
+	(*Receipt)(nil),          // 62: chronos.raftfsm.v1.Receipt
+	(*Signal)(nil),           // 63: chronos.raftfsm.v1.Signal
+	(*TimeOut)(nil),          // 64: chronos.raftfsm.v1.TimeOut
+	(*AddChildren)(nil),      // 65: chronos.raftfsm.v1.AddChildren
+	(*AdvanceChildren)(nil),  // 66: chronos.raftfsm.v1.AdvanceChildren
+	(*Barrier)(nil),          // 67: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 68: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 69: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 70: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),             // 71: chronos.raftfsm.v1.Disk
+	(*Report)(nil),           // 72: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 73: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 74: chronos.store.v1.Notable
+	(store.Status)(0),        // 75: chronos.store.v1.Status
+	(store.Reason)(0),        // 76: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 77: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 78: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 79: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 80: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 81: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 82: chronos.store.v1.Retry
+	(store.Awaited)(0),       // 83: chronos.store.v1.Awaited
+	(*store.Label)(nil),      // 84: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 85: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 86: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),  // 87: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	73, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
-	59, // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
+	74, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	60, // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
 	4,  // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	6,  // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	7,  // 5: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -7410,8 +7493,8 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	28, // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
 	42, // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	45, // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	54, // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	66, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	55, // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	67, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	29, // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	33, // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	34, // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -7425,8 +7508,8 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	19, // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
 	20, // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
 	21, // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	52, // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	53, // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	53, // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	54, // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
 	39, // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
 	40, // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
 	46, // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
@@ -7443,58 +7526,59 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	15, // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
 	16, // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
 	47, // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	55, // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
-	56, // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	57, // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	58, // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
-	60, // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
-	61, // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
-	62, // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
-	63, // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
-	64, // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
-	65, // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
-	74, // 60: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	75, // 61: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	76, // 62: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	56, // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	57, // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	58, // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	59, // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
+	61, // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
+	62, // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
+	63, // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
+	64, // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
+	65, // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
+	66, // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
+	75, // 60: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	76, // 61: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	77, // 62: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
 	3,  // 63: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
 	5,  // 64: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
 	3,  // 65: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
 	3,  // 66: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
 	3,  // 67: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
 	10, // 68: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	77, // 69: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	78, // 70: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	79, // 71: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	78, // 69: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	79, // 70: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	80, // 71: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
 	3,  // 72: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
 	5,  // 73: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
 	3,  // 74: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	77, // 75: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	74, // 76: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	80, // 77: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	81, // 78: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	82, // 79: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
-	83, // 80: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	84, // 81: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	78, // 75: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	75, // 76: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	81, // 77: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	82, // 78: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	83, // 79: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
+	84, // 80: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	85, // 81: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
 	38, // 82: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	75, // 83: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	51, // 84: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	76, // 83: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	52, // 84: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
 	50, // 85: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	80, // 86: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	85, // 87: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	86, // 88: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
-	86, // 89: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
-	0,  // 90: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	74, // 91: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	68, // 92: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	70, // 93: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	72, // 94: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	68, // 95: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	70, // 96: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	97, // [97:97] is the sub-list for method output_type
-	97, // [97:97] is the sub-list for method input_type
-	97, // [97:97] is the sub-list for extension type_name
-	97, // [97:97] is the sub-list for extension extendee
-	0,  // [0:97] is the sub-list for field type_name
+	51, // 86: chronos.raftfsm.v1.Erase.unborn:type_name -> chronos.raftfsm.v1.ErasedUnborn
+	81, // 87: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	86, // 88: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	87, // 89: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	87, // 90: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,  // 91: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	75, // 92: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	69, // 93: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	71, // 94: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	73, // 95: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	69, // 96: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	71, // 97: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	98, // [98:98] is the sub-list for method output_type
+	98, // [98:98] is the sub-list for method input_type
+	98, // [98:98] is the sub-list for extension type_name
+	98, // [98:98] is the sub-list for extension extendee
+	0,  // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -7571,6 +7655,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_GroupSchedule)(nil),
 		(*Erase_BareKey)(nil),
 		(*Erase_ChildList)(nil),
+		(*Erase_Unborn)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -7578,7 +7663,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   72,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

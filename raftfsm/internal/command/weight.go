@@ -98,6 +98,9 @@ func Weight(c *Command, commandBytes int) int {
 		n += weightPerDeletedKey * MaxRecordsPerErase
 	case *Command_Erase:
 		n += weightPerEndedExecution + 2*weightPerDeletedKey*MaxRecordsPerErase // this also limits the large payloads that one entry removes
+		if b.Erase.GetUnborn() != nil {
+			n += weightOfBytes(MaxBytes / 2) // the rest of the part is written again
+		}
 		if b.Erase.GetDeletedJob() {
 			n += 3 * weightPerDeletedKey * MaxRecordsPerCommand // versions, changes and their index
 		}

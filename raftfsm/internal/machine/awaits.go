@@ -112,7 +112,7 @@ func (e *entry) endAwaits(job *jobState, exec string, x *store.Execution) error 
 		if isCanceled {
 			beginCancel(l, x.CanceledBy)
 		}
-		if isFinal || !l.Sealed {
+		if isFinal {
 			beginRelease(l)
 		}
 	})

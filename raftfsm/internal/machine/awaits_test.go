@@ -39,7 +39,7 @@ func (p *player) awaitLine(verb string, a map[string]string, exec string, token 
 		awaited := map[string]store.Awaited{"signal": store.Awaited_AWAITED_SIGNAL, "children": store.Awaited_AWAITED_CHILDREN}[a["for"]]
 		return waitCommand(job, exec, token, seconds(p.now), cmp.Or(p.at(a, "until"), store.Forever), awaited, name)
 	case "signal":
-		return &command.Command{Body: &command.Command_Signal{Signal: &command.Signal{Job: job, Key: a["key"], Execution: a["exec"], Name: name, Value: []byte(a["data"]), At: p.at(a, "called")}}}
+		return &command.Command{Body: &command.Command_Signal{Signal: &command.Signal{Job: job, Key: a["key"], Execution: exec, Name: name, Value: []byte(a["data"]), At: p.at(a, "called")}}}
 	case "time-out":
 		return &command.Command{Body: &command.Command_TimeOut{TimeOut: &command.TimeOut{Job: job, Execution: exec, Token: token, Name: name}}}
 	}
@@ -220,7 +220,7 @@ func (a *auditor) waitsOf(key ledgerKey, x *store.Execution, lists map[uint64]*s
 		l := lists[named.Number]
 		parents[named.Number] = store.JoinID(key.job, key.exec)
 		isNeeded := named.Name != "" && l.GetSealed() && isUnfinished(x)
-		if l == nil || (isNeeded && l.Released) || (x.Status == store.Status_STATUS_SUCCEEDED && !l.Released) {
+		if isLeft := !l.GetSealed() && x.Wait != onNode; l == nil || (isLeft && !l.Released) || (isNeeded && l.Released) || (x.Status == store.Status_STATUS_SUCCEEDED && !l.Released) {
 			return fmt.Errorf("it is %s, and has the list {%v}", x.Status, l)
 		}
 	}
@@ -380,13 +380,53 @@ func TestRestoreThatLosesTheParentBearsNoChildren(t *testing.T) {
 	t.Parallel()
 	f := newFamily(t)
 	restored := family{player: &player{scenario: &scenario{t: t, f: newApplier(t, f.preparedCopy(seconds(2)), nil)}}}
-	restored.view(func(r *store.Reader) error {
-		return r.ChildLists(0, func(_ uint64, l *store.ChildList) bool {
-			if !store.HasUnborn(l) || store.BearsChildren(l) {
-				t.Errorf("the list is {%v}", l)
-			}
-			return true
-		})
-	})
+	if l := restored.list(); !store.HasUnborn(l) || store.BearsChildren(l) {
+		t.Errorf("the list is {%v}", l)
+	}
 	wantEnd(t, restored.execution("p", "x"), store.Status_STATUS_LOST, store.Reason_REASON_RESTORE)
+}
+
+func TestErasedTriggersCountAsFailed(t *testing.T) {
+	t.Parallel()
+	f := newFamily(t)
+	l := f.list()
+	if l.TakenOfPart == 0 {
+		t.Fatalf("no part is half done: {%v}", l)
+	}
+	born := f.children().Rows
+	for part := range l.EndPart + 1 {
+		unborn := &command.ErasedUnborn{List: f.execution("c", "c0-0000").ChildOf, Part: part}
+		f.entry(&command.Command{Now: second, Body: &command.Command_Erase{Erase: &command.Erase{What: &command.Erase_Unborn{Unborn: unborn}}}})
+	}
+	f.finishWork()
+	if l = f.list(); f.children().Rows != born || l.Own+l.Refused != uint64(f.size) {
+		t.Errorf("%d children exist instead of %d, and the list is {%v}", f.children().Rows, born, l)
+	}
+}
+
+func (f family) list() (first *store.ChildList) {
+	f.view(func(r *store.Reader) error {
+		return r.ChildLists(0, func(_ uint64, l *store.ChildList) bool { first = l; return false })
+	})
+	return first
+}
+
+// A bare key still knows its signals, and an erasure finds it by the group of its parent.
+func TestShedChildKeepsWhatItsKeyNeeds(t *testing.T) {
+	t.Parallel()
+	f := family{player: &player{scenario: newScenario(t, 1), now: 1}}
+	f.lines("node id=a inc=1 room=10", "level to=10", "put job=p", "put job=c parallel=2", "trigger job=p id=x group=g", "children job=p exec=x of=c are=c1:k,c2",
+		"signal job=c key=k", "finish job=c exec=c1 as=succeeded t=2", "finish job=c exec=c2 as=succeeded", "shed ids=c:c1")
+	if f.execution("c", "c1") == nil {
+		t.Fatal("a child is shed while its parent runs")
+	}
+	f.lines("finish job=p exec=x as=succeeded", "shed ids=c:c1")
+	f.view(func(r *store.Reader) error {
+		k, err := r.BareKey("c", store.BareHash("k"))
+		want := fmt.Sprint([][]byte{store.BareHash("w")}, [][]byte{store.BareHash("g")})
+		if got := fmt.Sprint(k.GetSignals(), k.GetAncestorGroups()); got != want || f.children().GetPruned().GetWithGroup() == 0 {
+			t.Errorf("the bare key is {%v}", k)
+		}
+		return err
+	})
 }

@@ -39,9 +39,14 @@ func (e *entry) leaveBareKey(job *jobState, one ledgerRecord, key string) error 
 	if err != nil {
 		return err
 	}
+	list, err := e.tx.ChildList(one.x.ChildOf)
+	if err != nil {
+		return err
+	}
 	return e.putBareKey(job, &store.BareKey{
 		Hash: store.BareHash(key), EndedAt: one.x.EndedAt, Execution: one.exec, Generation: one.x.Generation,
-		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed, Signals: signals,
+		GroupHash: store.BareHash(one.x.Group), HadOutput: len(one.x.Output) > 0 || one.x.OutputShed,
+		Signals: signals, AncestorGroups: list.GetAncestorGroups(),
 	})
 }
 

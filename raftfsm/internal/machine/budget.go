@@ -61,7 +61,8 @@ const (
 	listStepsMax     = 2_000 // reading a child is one step
 	stepsPerChange   = 4
 	listBytesMax     = 512 << 10
-	unbornDroppedMax = 4 // parts of one list at a time
+	changedListsMax  = 2_000 // by the ends and removals of their parents
+	unbornDroppedMax = 4     // parts of one list at a time
 
 	// lookBackMax is how many records an entry reads to find previous successes. Where it stops,
 	// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
@@ -97,6 +98,7 @@ type budget struct {
 	unbuffered                   int // executions that shortenBuffer has moved
 	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
 	listSteps, listBytes         int // work on lists of children
+	changedLists                 int
 	lookedBack                   int
 	jobBytes                     int    // see countWorkOf
 	countedLast                  string // the job that jobBytes has counted last
@@ -119,7 +121,8 @@ func Full(tx *store.Tx, eff *command.Effects) bool {
 
 // atWorkLimit reports whether further executions are left to the next entry.
 func (b *budget) atWorkLimit() bool {
-	return b.changedExecutions >= workMax || b.workBytes >= workBytesMax || b.removedBytes >= removedBytesMax || b.jobBytes >= jobBytesMax
+	return b.changedExecutions >= workMax || b.workBytes >= workBytesMax || b.removedBytes >= removedBytesMax || b.jobBytes >= jobBytesMax ||
+		b.changedLists >= changedListsMax
 }
 
 // countWork counts a changed execution.
@@ -154,7 +157,7 @@ func (b *budget) atFollowLimit() bool {
 
 // atListLimit reports whether further work on lists of children is left to the next entry.
 func (b *budget) atListLimit() bool {
-	return b.listSteps >= listStepsMax || b.listBytes >= listBytesMax
+	return b.listSteps >= listStepsMax || b.listBytes >= listBytesMax || b.changedLists >= changedListsMax
 }
 
 // groupSweepBudget returns how many more executions or groups the sweeps of groups may look at.

@@ -107,7 +107,7 @@ func (e *entry) bearChildren(number uint64, l *store.ChildList) error {
 	}
 	triggers, err := command.DecodeTriggers(part.GetData(), l.Job)
 	if err != nil {
-		return fmt.Errorf("part %d of list %d is damaged or %w: %w", l.FirstPart, number, errNoRecord, err)
+		return damagedPart(number, l.FirstPart, err)
 	}
 	e.listBytes += len(part.Data)
 	taken := int(l.TakenOfPart)
@@ -136,6 +136,10 @@ func (e *entry) bearChildren(number uint64, l *store.ChildList) error {
 			l.TakenOfPart = 0
 		}
 	})
+}
+
+func damagedPart(list uint64, part uint32, cause error) error {
+	return fmt.Errorf("part %d of list %d is damaged or %w: %w", part, list, errNoRecord, cause)
 }
 
 // newMembers counts what triggers have added to their list.
@@ -198,7 +202,7 @@ func (e *entry) addEarlier(number uint64, jobID string, res *command.Result, bor
 	}
 	holds := 0
 	if member == nil {
-		member = &store.Child{Succeeded: x == nil} // only a success leaves a bare key
+		member = &store.Child{Succeeded: x == nil || x.Status == store.Status_STATUS_SUCCEEDED} // only a success leaves a bare key
 		born.others++
 		holds = 1
 	}

@@ -62,6 +62,7 @@ func (e *entry) addChildren(c *command.AddChildren) (*command.Result, error) {
 		}
 	}
 	l.EndPart++
+	x.AddsChildren = x.AddsChildren || !c.Last
 	if c.Last {
 		l.Sealed = true
 		x.HasChildren = true
@@ -228,7 +229,7 @@ func (e *entry) changeList(number uint64, change func(*store.ChildList)) error {
 // changeListsOf changes all lists of a parent.
 func (e *entry) changeListsOf(a *store.Awaits, change func(*store.ChildList)) error {
 	for _, l := range a.Lists {
-		e.changedExecutions++
+		e.changedLists++
 		if err := e.changeList(l.Number, change); err != nil {
 			return err
 		}
@@ -243,6 +244,19 @@ func (e *entry) changeChildrenOf(job string, parent ledgerRecord, change func(*s
 		return err
 	}
 	return e.changeListsOf(a, change)
+}
+
+// discardIncomplete frees the room of the lists that an attempt has left incomplete. The caller writes x.
+func (e *entry) discardIncomplete(job *jobState, exec string, x *store.Execution) error {
+	if !x.AddsChildren {
+		return nil
+	}
+	x.AddsChildren = false
+	return e.changeChildrenOf(job.id, ledgerRecord{exec, x}, func(l *store.ChildList) {
+		if !l.Sealed {
+			beginRelease(l)
+		}
+	})
 }
 
 // cancelChildrenOf cancels the children that a parent has left running at its end.
@@ -267,27 +281,6 @@ func orphan(l *store.ChildList) {
 	l.Parent = ""
 	l.Count = nil
 	beginRelease(l)
-}
-
-// markErased leaves the own children of a list to an erasure, which finds it by this mark from now on.
-func markErased(l *store.ChildList) {
-	l.Erased = true
-	l.AncestorJobs = nil
-	l.AncestorGroups = nil
-	beginCancel(l, "")
-}
-
-// eraseChildList stops the children of a list, and removes some of its triggers. Result.Count is 1 if more are left.
-func (e *entry) eraseChildList(number uint64) (*command.Result, error) {
-	if err := cmp.Or(e.openErasureRound(), e.changeList(number, markErased), e.dropUnborn(number)); err != nil {
-		return nil, err
-	}
-	l, err := e.tx.ChildList(number)
-	res := &command.Result{Changed: true}
-	if store.HasUnborn(l) {
-		res.Count = 1
-	}
-	return res, err
 }
 
 // awaitsCancel reports whether the cancel of its parent has yet to reach a child. It must not start meanwhile.

@@ -225,6 +225,9 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	if err := e.unwatchExpiry(job, exec, x); err != nil {
 		return err
 	}
+	if err := e.removeAwaits(job, exec, x); err != nil { // only a clock that ran ahead can have let it accept a signal
+		return err
+	}
 	job.state.Runs-- // it no longer counts toward MaxRuns
 	job.countRemovedRecord()
 	job.state.Withdrawn++ // counts these deletions, so that commands planned before this one are refused

@@ -110,7 +110,7 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 			continue
 		}
 		left.attachments -= e.countAttachments(one.x)
-		if left.attachments < 0 {
+		if left.attachments < 0 || (one.x.HasAwaits && e.changedLists >= changedListsMax) {
 			return selected[i:], nil
 		}
 		parents := store.StoredParents(one.x)

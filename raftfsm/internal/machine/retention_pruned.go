@@ -39,7 +39,7 @@ func withPruned(old *store.Pruned, x *store.Execution) (_ *store.Pruned, grew bo
 		Any:          cover(old.GetAny(), true),
 		Triggers:     cover(old.GetTriggers(), x.Origin == store.Origin_ORIGIN_TRIGGER),
 		WithKey:      cover(old.GetWithKey(), x.Key != ""),
-		WithGroup:    cover(old.GetWithGroup(), x.Group != ""),
+		WithGroup:    cover(old.GetWithGroup(), x.Group != "" || x.ChildOf != 0), // an erasure finds a child by the groups of its ancestors
 		Unsuccessful: cover(old.GetUnsuccessful(), x.Status != store.Status_STATUS_SUCCEEDED),
 		Failed:       cover(old.GetFailed(), failed(x.Status)),
 	}

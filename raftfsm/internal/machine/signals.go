@@ -15,7 +15,7 @@ func (e *entry) signal(c *command.Signal) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if x == nil {
+	if x == nil || e.mayBeWithdrawn(x) {
 		return &command.Result{Code: command.Code_CODE_NOT_FOUND, Text: fmt.Sprintf("job %q has no such item", c.Job)}, nil
 	}
 	id := store.JoinID(job.id, exec)
@@ -78,6 +78,11 @@ func (e *entry) findReceiver(c *command.Signal) (job *jobState, exec string, x *
 		x = nil
 	}
 	return job, exec, x, err
+}
+
+// mayBeWithdrawn reports whether x is a run that was committed ahead of its due time, and that an edit can still delete.
+func (e *entry) mayBeWithdrawn(x *store.Execution) bool {
+	return isUnfinished(x) && !x.HasAwaits && (isFreshRunDueAfter(x, e.now) || awaitsDeletionByRecall(x))
 }
 
 // signalOrNew returns the signal with a name, and adds it if there is none.

@@ -488,6 +488,9 @@ func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) err
 	if err := e.leaveTrial(x); err != nil {
 		return err
 	}
+	if err := e.discardIncomplete(job, exec, x); err != nil {
+		return err
+	}
 	if err := e.dropLock(job, exec, x); err != nil || !isGrouped(x) {
 		return err
 	}

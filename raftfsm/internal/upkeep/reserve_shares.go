@@ -124,6 +124,12 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		job = b.TimeOut.Job
 	case *command.Command_AddChildren:
 		job = b.AddChildren.ChildJob
+	case *command.Command_AdvanceChildren:
+		list, err := r.ChildList(b.AdvanceChildren.List)
+		if err != nil {
+			return noReserve, err
+		}
+		job = list.GetJob()
 	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_LimitJobs, *command.Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
 	case *command.Command_Raise:

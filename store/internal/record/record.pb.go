@@ -3300,12 +3300,13 @@ type Execution struct {
 	ContinuedFrom    string   `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // as in Finish; cleared when a newer success of its group takes its place
 	Awaited          Awaited  `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // what can end its sleep before ready_at
 	AwaitedName      string   `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
-	HasAwaits        bool     `protobuf:"varint,372,opt,name=has_awaits,json=hasAwaits,proto3" json:"has_awaits,omitempty"`       // awaits/{job}/{exec} exists
-	HasSignal        bool     `protobuf:"varint,373,opt,name=has_signal,json=hasSignal,proto3" json:"has_signal,omitempty"`       // it has accepted one
-	HasChildren      bool     `protobuf:"varint,374,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"` // it has stored a whole list of them
-	ChildOf          uint64   `protobuf:"varint,375,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`             // number of the list that has created it; 0 = none
-	Holders          uint64   `protobuf:"varint,376,opt,name=holders,proto3" json:"holders,omitempty"`                            // how many lists keep it from retention
-	Watcher          uint64   `protobuf:"varint,377,opt,name=watcher,proto3" json:"watcher,omitempty"`                            // number of the list that has last begun to wait for its end; 0 = none
+	HasAwaits        bool     `protobuf:"varint,372,opt,name=has_awaits,json=hasAwaits,proto3" json:"has_awaits,omitempty"`          // awaits/{job}/{exec} exists
+	AddsChildren     bool     `protobuf:"varint,378,opt,name=adds_children,json=addsChildren,proto3" json:"adds_children,omitempty"` // its attempt has stored an incomplete list of them
+	HasSignal        bool     `protobuf:"varint,373,opt,name=has_signal,json=hasSignal,proto3" json:"has_signal,omitempty"`          // it has accepted one
+	HasChildren      bool     `protobuf:"varint,374,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"`    // it has stored a whole list of them
+	ChildOf          uint64   `protobuf:"varint,375,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                // number of the list that has created it; 0 = none
+	Holders          uint64   `protobuf:"varint,376,opt,name=holders,proto3" json:"holders,omitempty"`                               // how many lists keep it from retention
+	Watcher          uint64   `protobuf:"varint,377,opt,name=watcher,proto3" json:"watcher,omitempty"`                               // number of the list that has last begun to wait for its end; 0 = none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4187,6 +4188,13 @@ func (x *Execution) GetHasAwaits() bool {
 	return false
 }
 
+func (x *Execution) GetAddsChildren() bool {
+	if x != nil {
+		return x.AddsChildren
+	}
+	return false
+}
+
 func (x *Execution) GetHasSignal() bool {
 	if x != nil {
 		return x.HasSignal
@@ -4735,7 +4743,7 @@ type Child struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Own           bool                   `protobuf:"varint,1,opt,name=own,proto3" json:"own,omitempty"`             // the list has created the execution, and that still has its record
 	Times         uint32                 `protobuf:"varint,2,opt,name=times,proto3" json:"times,omitempty"`         // how many triggers of the list have led to it
-	Succeeded     bool                   `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"` // for an execution without a record
+	Succeeded     bool                   `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"` // is known of an execution whose record is gone, or may be erased
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9603,16 +9611,17 @@ func (x *Loading) GetStagedTo() []byte {
 
 // BareKey is an idempotency key that has outlived the record of its success. From feature level 8 on.
 type BareKey struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // of the key
-	EndedAt       int64                  `protobuf:"varint,2,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	Execution     string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"`
-	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
-	GroupHash     []byte                 `protobuf:"bytes,5,opt,name=group_hash,json=groupHash,proto3" json:"group_hash,omitempty"` // for an erasure
-	HadOutput     bool                   `protobuf:"varint,6,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"`
-	Signals       [][]byte               `protobuf:"bytes,7,rep,name=signals,proto3" json:"signals,omitempty"` // the hashes of the names that it has accepted. From feature level 10 on
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Hash           []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // of the key
+	EndedAt        int64                  `protobuf:"varint,2,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	Execution      string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"`
+	Generation     uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	GroupHash      []byte                 `protobuf:"bytes,5,opt,name=group_hash,json=groupHash,proto3" json:"group_hash,omitempty"` // for an erasure
+	HadOutput      bool                   `protobuf:"varint,6,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"`
+	Signals        [][]byte               `protobuf:"bytes,7,rep,name=signals,proto3" json:"signals,omitempty"`                                     // the hashes of the names that it has accepted. From feature level 10 on
+	AncestorGroups [][]byte               `protobuf:"bytes,8,rep,name=ancestor_groups,json=ancestorGroups,proto3" json:"ancestor_groups,omitempty"` // as in the ChildList that has created it. From feature level 10 on
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *BareKey) Reset() {
@@ -9690,6 +9699,13 @@ func (x *BareKey) GetHadOutput() bool {
 func (x *BareKey) GetSignals() [][]byte {
 	if x != nil {
 		return x.Signals
+	}
+	return nil
+}
+
+func (x *BareKey) GetAncestorGroups() [][]byte {
+	if x != nil {
+		return x.AncestorGroups
 	}
 	return nil
 }
@@ -9977,7 +9993,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xfe\"\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xa4#\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -10130,7 +10146,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\aawaited\x18\xf2\x02 \x01(\x0e2\x19.chronos.store.v1.AwaitedR\aawaited\x12\"\n" +
 	"\fawaited_name\x18\xf3\x02 \x01(\tR\vawaitedName\x12\x1e\n" +
 	"\n" +
-	"has_awaits\x18\xf4\x02 \x01(\bR\thasAwaits\x12\x1e\n" +
+	"has_awaits\x18\xf4\x02 \x01(\bR\thasAwaits\x12$\n" +
+	"\radds_children\x18\xfa\x02 \x01(\bR\faddsChildren\x12\x1e\n" +
 	"\n" +
 	"has_signal\x18\xf5\x02 \x01(\bR\thasSignal\x12\"\n" +
 	"\fhas_children\x18\xf6\x02 \x01(\bR\vhasChildren\x12\x1a\n" +
@@ -10598,7 +10615,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"removed_to\x18\a \x01(\fR\tremovedTo\x12\x16\n" +
 	"\x06blocks\x18\b \x01(\x04R\x06blocks\x12\x1b\n" +
-	"\tstaged_to\x18\t \x01(\fR\bstagedTo\"\xce\x01\n" +
+	"\tstaged_to\x18\t \x01(\fR\bstagedTo\"\xf7\x01\n" +
 	"\aBareKey\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x19\n" +
 	"\bended_at\x18\x02 \x01(\x03R\aendedAt\x12\x1c\n" +
@@ -10610,7 +10627,8 @@ const file_store_record_proto_rawDesc = "" +
 	"group_hash\x18\x05 \x01(\fR\tgroupHash\x12\x1d\n" +
 	"\n" +
 	"had_output\x18\x06 \x01(\bR\thadOutput\x12\x18\n" +
-	"\asignals\x18\a \x03(\fR\asignals*@\n" +
+	"\asignals\x18\a \x03(\fR\asignals\x12'\n" +
+	"\x0fancestor_groups\x18\b \x03(\fR\x0eancestorGroups*@\n" +
 	"\x06Ending\x12\x12\n" +
 	"\x0eENDING_SUCCESS\x10\x00\x12\x12\n" +
 	"\x0eENDING_FAILURE\x10\x01\x12\x0e\n" +

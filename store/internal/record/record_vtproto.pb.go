@@ -2175,6 +2175,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.AddsChildren {
+		i--
+		if m.AddsChildren {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x17
+		i--
+		dAtA[i] = 0xd0
+	}
 	if m.Watcher != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Watcher))
 		i--
@@ -8053,6 +8065,15 @@ func (m *BareKey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.AncestorGroups) > 0 {
+		for iNdEx := len(m.AncestorGroups) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.AncestorGroups[iNdEx])
+			copy(dAtA[i:], m.AncestorGroups[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.AncestorGroups[iNdEx])))
+			i--
+			dAtA[i] = 0x42
+		}
+	}
 	if len(m.Signals) > 0 {
 		for iNdEx := len(m.Signals) - 1; iNdEx >= 0; iNdEx-- {
 			i -= len(m.Signals[iNdEx])
@@ -9394,6 +9415,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.Watcher != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Watcher))
+	}
+	if m.AddsChildren {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11347,6 +11371,12 @@ func (m *BareKey) SizeVT() (n int) {
 	}
 	if len(m.Signals) > 0 {
 		for _, b := range m.Signals {
+			l = len(b)
+			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
+	if len(m.AncestorGroups) > 0 {
+		for _, b := range m.AncestorGroups {
 			l = len(b)
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
@@ -20024,6 +20054,26 @@ func (m *Execution) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 378:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AddsChildren", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.AddsChildren = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -32916,6 +32966,38 @@ func (m *BareKey) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 			}
 			m.Signals = append(m.Signals, make([]byte, postIndex-iNdEx))
 			copy(m.Signals[len(m.Signals)-1], dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 8:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AncestorGroups", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.AncestorGroups = append(m.AncestorGroups, make([]byte, postIndex-iNdEx))
+			copy(m.AncestorGroups[len(m.AncestorGroups)-1], dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
