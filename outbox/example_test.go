@@ -129,7 +129,8 @@ func ExampleTypedJob_Signal() {
 		if _, err := tx.ExecContext(ctx, `INSERT INTO payments (order_id, cents) VALUES ($1, $2)`, id, payment.Cents); err != nil {
 			return err
 		}
-		orders := outbox.For[Order](box, "orders") // its handler calls chronos.Await[Payment](ctx, "paid", 15*time.Minute)
+		// The job's handler calls chronos.Await[Payment](ctx, "paid", 15*time.Minute).
+		orders := outbox.For[Order](box, "orders")
 		if err := orders.Signal(ctx, tx, "order/"+id, "paid", payment); err != nil {
 			return err
 		}
