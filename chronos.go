@@ -229,7 +229,7 @@ func (o Options) withDefaults() (Options, error) {
 // # Everyday tasks
 //
 //   - Run a job now, or enqueue bytes: [Scheduler.Trigger], [Scheduler.TriggerAll]. For typed payloads, see [TypedJob].
-//   - Get a result: [Scheduler.Wait], [Scheduler.Execution].
+//   - Get a result: [Scheduler.Wait], [Scheduler.Execution]. Wake a workflow: [Scheduler.Signal].
 //   - Read a job and its next due time: [Scheduler.Get], [Scheduler.Jobs].
 //   - Read the history: [Scheduler.Executions], [Scheduler.CountExecutions].
 //   - Pause a job: [Scheduler.Pause], [Scheduler.PauseWith], [Scheduler.Resume]. Leave out one run: [Scheduler.SkipRun].

@@ -30,7 +30,7 @@ func TestHowToHasTheWordsOfOtherLibraries(t *testing.T) {
 		{"TTL", "Job.Expires"},
 		{"Drain", "s.Run(running)"},
 		{"SetConcurrency", "s.Put("},
-		{"Signal", "s.RetryNow("},
+		{"Signal", "`Await`"},
 		{"Signal", "signal.NotifyContext"},
 		{"SIGTERM", "signal.NotifyContext"},
 	} {

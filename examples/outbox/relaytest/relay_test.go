@@ -47,6 +47,8 @@ var scenarios = map[string]func(*service){
 	"own_migration":       ownMigration,
 	"uncommitted_reads":   uncommittedReads,
 	"caller":              caller,
+	"signal_rows":         signalRows,
+	"signal_removal":      signalRemoval,
 	"void_rows":           voidRows,
 	"void_read_rows":      voidReadRows,
 	"cancel_rows":         cancelRows,

@@ -17,11 +17,6 @@ import (
 	"github.com/chronos-go/chronos/outbox"
 )
 
-func init() {
-	scenarios["signal_rows"] = signalRows
-	scenarios["signal_removal"] = signalRemoval
-}
-
 // orders is a job whose items wait a minute for the signal "paid".
 type orders struct {
 	*service
