@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,21 +53,11 @@ func (w *workflows) step(context.Context) (string, error) {
 // measureWorkflows lets each caller run one workflow after the other, and adds the rate. It returns what this process has spent.
 func (c *child) measureWorkflows(w *workflows, runOne func() error) (spent, error) {
 	began, before := time.Now(), spentSoFar()
-	var started atomic.Int64
-	errs := make([]error, workflowCallers)
-	var callers sync.WaitGroup
-	for i := range errs {
-		callers.Go(func() {
-			for errs[i] == nil && started.Add(1) <= int64(w.count) {
-				errs[i] = runOne()
-			}
-		})
-	}
-	callers.Wait()
+	err := shareAmongCallers(w.count, func(int) error { return runOne() })
 	steps := w.count * w.length
 	c.addFigure("rate", float64(steps)/time.Since(began).Seconds(), "/s")
 	c.checkCount("steps that ran", c.minusSimulatedLoss(w.ran.Load()), int64(steps))
-	return before.since(), errors.Join(errs...)
+	return before.since(), err
 }
 
 func workflowsChronos(c *child, w *workflows) error {
