@@ -172,35 +172,41 @@ func listsWhere(ctx context.Context, s Source, meets func(*store.ChildList) bool
 // UnbornErasures returns the commands that erase the children of a job, or else of a group, which are stored and not yet created.
 func UnbornErasures(ctx context.Context, s Source, job, group string) (found []*raftfsm.Erase, _ error) {
 	for lists, err := range listsWhere(ctx, s, func(l *store.ChildList) bool { return store.HasUnborn(l) && (job == "" || job == l.Job) }) {
-		for i := 0; i < len(lists) && err == nil; i++ {
-			err = s.View(func(r *store.Reader) (err error) {
-				found, err = appendUnbornErasures(found, r, lists[i], group)
-				return err
-			})
-		}
 		if err != nil {
 			return nil, err
+		}
+		for _, list := range lists {
+			for cmd, err := range unbornErasuresOf(ctx, s, list, group) {
+				if err != nil {
+					return nil, err
+				}
+				found = append(found, cmd)
+			}
 		}
 	}
 	return found, nil
 }
 
-func appendUnbornErasures(found []*raftfsm.Erase, r *store.Reader, list uint64, group string) ([]*raftfsm.Erase, error) {
-	l, err := r.ChildList(list)
-	for n := l.GetFirstPart(); n < l.GetEndPart(); n++ {
+// unbornErasuresOf reads a list part by part. group is "" for all of its children.
+func unbornErasuresOf(ctx context.Context, s Source, list uint64, group string) iter.Seq2[*raftfsm.Erase, error] {
+	var next uint32
+	return Pages(ctx, s, func(r *store.Reader) (found []*raftfsm.Erase, more bool, err error) {
+		l, err := r.ChildList(list)
+		n := max(next, l.GetFirstPart())
+		if n >= l.GetEndPart() {
+			return nil, false, err
+		}
+		next = n + 1
 		part, err := r.Unborn(list, n)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		triggers, err := raftfsm.DecodeTriggers(part.GetData(), l.Job)
-		if err != nil {
-			return nil, err
-		}
 		if slices.ContainsFunc(triggers, func(c *raftfsm.Command) bool { return group == "" || c.GetTrigger().Group == group }) {
 			found = append(found, &raftfsm.Erase{What: &raftfsm.Erase_Unborn{Unborn: &raftfsm.ErasedUnborn{List: list, Part: n, Group: group}}})
 		}
-	}
-	return found, err
+		return found, true, err
+	})
 }
 
 // OwnChildren lists the IDs of the executions that some lists have created, oldest first in each.
