@@ -76,7 +76,7 @@ func (k *checker) checkOverlapSkips(id string, dump *jobDump) {
 	for _, rows := range byTarget {
 		slices.SortFunc(rows, func(a, b chronos.Execution) int { return cmp.Compare(nanos(a.CreatedAt), nanos(b.CreatedAt)) })
 		for i := 1; i < len(rows); i++ {
-			if p.Misfire == chronos.MisfireAll && waitsBehindLateRuns(dump, rows[:i+1]) {
+			if p.Misfire == chronos.MisfireAll && waitsBehindLateRuns(dump, rows[:i+1]) || waitsBehindInterruptedRun(rows[i], rows[i-1]) {
 				continue
 			}
 			k.log.count("skips checked", 1)
@@ -85,6 +85,13 @@ func (k *checker) checkOverlapSkips(id string, dump *jobDump) {
 			}
 		}
 	}
+}
+
+// waitsBehindInterruptedRun reports whether a run is late because of an outage that may have held up the previous run, too.
+// It then waits, and is not skipped.
+func waitsBehindInterruptedRun(run, previous chronos.Execution) bool {
+	hadBegun := len(previous.Attempts) > 0 && previous.Attempts[0].Started.Before(run.CreatedAt)
+	return run.CreatedAt.Sub(run.Due) > time.Second && hadBegun && !previous.CreatedAt.After(run.Due)
 }
 
 // waitsBehindLateRuns reports whether the last of some runs belongs to a catch-up: a due time was recorded late, and
