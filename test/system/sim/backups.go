@@ -74,7 +74,7 @@ func (w *world) restoreBackup() *restoredRun {
 	restored.w.log.out, restored.w.verbose, restored.w.dirCount, restored.w.puts = w.log.out, w.verbose, w.dirCount, w.puts
 	restored.w.log.calls = w.log.calls // the checker finds job definitions through the original calls
 	restored.w.addFirstMembers(1)
-	restored.w.clustered = false
+	restored.w.clustered, restored.w.awaitsRestore = false, true
 	restored.w.start("a")
 	if !restored.w.allUp() {
 		return restored
@@ -89,10 +89,11 @@ func (w *world) restoreBackup() *restoredRun {
 		restored.w.closeAll()
 		return restored
 	}
+	restored.w.upProcs()[0].defineWorkflows()
 	restored.repeatTriggers(s)
 	time.Sleep(shortProfile.Length)
 	restored.w.redriveLostItems(s)
-	if restored.w.drainGroups() && restored.w.pauseAll() && restored.w.awaitFinished() {
+	if restored.w.drainWorkflows() && restored.w.drainGroups() && restored.w.pauseAll() && restored.w.awaitFinished() {
 		restored.dumps = restored.w.dumpAll()
 	}
 	restored.w.closeAll()

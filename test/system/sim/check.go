@@ -76,6 +76,7 @@ func check(w *world, d *dumps, v *restoredRun) {
 		}
 	}
 	k.checkGroups()
+	k.checkWorkflows()
 	k.checkSlots()
 	k.checkRates()
 	k.checkSame()

@@ -15,6 +15,10 @@
 // Two jobs work for customers (groups.go): they get grouped triggers in lists and as
 // replacements, and are paused, declared anew, canceled and redriven in bulk meanwhile.
 //
+// Three more are workflows (workflows.go). Signals race their timeouts, and parents wait for children, which have keys,
+// groups and children of their own. Some are canceled and redriven meanwhile. In the end, and after the restore, none
+// may still wait.
+//
 // What cannot be simulated in one process: a stopped process (a node that is cut
 // off for longer than its lease runs on meanwhile; test/faults stops real
 // ones), a step of one node's clock (all share the bubble's; the lease's view of

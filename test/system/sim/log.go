@@ -28,6 +28,7 @@ type log struct {
 	closed          bool
 
 	groups      groupLog
+	workflows   workflowLog
 	checkpoints map[string]checkpoint // by execution
 	out         io.Writer             // gets every line at once, if it is there
 }
@@ -53,7 +54,7 @@ type violation struct {
 }
 
 func newLog() *log {
-	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, beingTerminated: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}, checkpoints: map[string]checkpoint{}}
+	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, beingTerminated: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}, checkpoints: map[string]checkpoint{}, workflows: newWorkflowLog()}
 }
 
 func now() int64 { return time.Now().UnixNano() }

@@ -61,6 +61,15 @@ var mutants = []mutant{
 	{"a pause does not hold groups", "raftfsm/internal/machine/hold.go", "isGrouped(x) || runsInParallel", "runsInParallel", []string{"-nodes", "1"}, 1},
 	{"a replacement keeps the old payload", "raftfsm/internal/machine/replace_trigger.go", "\t\terr = e.tx.PutPayload(job.id, exec, c.Payload)\n", "", []string{"-nodes", "1"}, 1},
 	{"what passed before a restore is not recorded", "internal/planner/stored_job.go", "return span, next.UnixNano(), nil", "return nil, next.UnixNano(), nil", nil, 1},
+	{"a signal is accepted after its timeout", "raftfsm/internal/machine/signals.go", "case s.TimedOut, s.Until != never && s.Until <= cmp.Or(c.At, e.now):", "case false:", []string{"-nodes", "1"}, 1},
+	{"a signal wakes nothing", "raftfsm/internal/machine/signals.go", "!waitsFor(x, store.Awaited_AWAITED_SIGNAL, c.Name)", "true", []string{"-nodes", "1"}, 1},
+	{"a second signal replaces the first", "raftfsm/internal/machine/signals.go", "case s.Accepted:\n", "case s.Accepted && s.Size > 0:\n\t\treturn &command.Result{}, e.tx.PutSignalValue(job.id, exec, c.Name, c.Value)\n\tcase s.Accepted:\n", []string{"-nodes", "1"}, 1},
+	{"a parent is not woken", "raftfsm/internal/machine/child_passes.go", "err = e.wakeParent(l)", "err = nil", []string{"-nodes", "1"}, 1},
+	{"a parent does not wait for its children", "raftfsm/internal/machine/child_passes.go", "case x != nil && isUnfinished(x):", "case false:", []string{"-nodes", "1"}, 1},
+	{"a failed child counts as a success", "raftfsm/internal/machine/child_passes.go", "l.Failed += uint64(member.Times)", "l.Succeeded += uint64(member.Times)", []string{"-nodes", "1"}, 1},
+	{"a child is enqueued twice", "children.go", "for i := range w.count {", "for i := range w.count + 1 {\n\t\ti %= w.count", []string{"-nodes", "1"}, 1},
+	{"an incomplete list of children is continued", "raftfsm/internal/machine/children.go", "case l.GetToken() != c.Token:", "case false:", []string{"-nodes", "1"}, 5},
+	{"a cancel does not reach the children", "raftfsm/internal/machine/awaits.go", "if isCanceled {", "if isCanceled && false {", []string{"-nodes", "1"}, 1},
 }
 
 // TestMutants plants one mistake after the other, and looks with how many seeds the

@@ -38,6 +38,9 @@ type proc struct {
 	scheduler *chronos.Scheduler // nil until New has returned
 	stop      context.CancelFunc // ends Run
 	runResult chan error
+
+	waiters  *chronos.TypedJob[string]
+	children atomic.Pointer[chronos.TypedJob[string]] // after a restore, its handler may run before it is set
 }
 
 func (p *proc) String() string { return fmt.Sprintf("%s#%d", p.name, p.startNumber) }
@@ -87,6 +90,9 @@ func (p *proc) open() error {
 	}
 	if err := s.Handle("item", p.handleItem); err != nil {
 		return err
+	}
+	if !w.awaitsRestore {
+		p.defineWorkflows()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop, p.runResult = cancel, make(chan error, 1)

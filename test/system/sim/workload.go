@@ -33,6 +33,7 @@ func (w *world) startCallers() {
 		w.startCaller(func(c *caller) { <-jobsDeclared; c.requests(plans) }, "request", i)
 	}
 	w.startGroupCallers()
+	w.startWorkflowCallers()
 	w.startCaller((*caller).putOneShots, "shots")
 	for i := range 3 {
 		w.startCaller(func(c *caller) { c.locks() }, "lock", i)

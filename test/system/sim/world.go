@@ -29,6 +29,7 @@ type world struct {
 	net              pipenet.Network
 	dir              string
 	clustered        bool
+	awaitsRestore    bool      // which needs a scheduler without jobs
 	verbose          io.Writer // what the nodes log, nil: nothing
 	lostWritesWindow time.Duration
 	startedAt        int64         // when the first processes were started
