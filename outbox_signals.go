@@ -87,12 +87,33 @@ func (s *Scheduler) signalWaitingItem(ctx context.Context, body *raftfsm.Signal,
 	case !errors.Is(err, ErrNotFound):
 		return err
 	case item != nil:
-		return item.AddSignal(ctx, body.Name, body.Value)
+		return s.addSignalRow(ctx, item, body)
 	case unanswered != nil:
-		return fmt.Errorf("chronos: the item may still wait in the outbox, so repeat the call; inside a transaction, use Signal of the outbox's job: %w", unanswered)
+		err = fmt.Errorf("chronos: the item may still wait in the outbox, so repeat the call; inside a transaction, use Signal of the outbox's job: %w", unanswered)
+		return errs.Also(err, relays.ErrUnavailable)
 	default:
 		return err
 	}
+}
+
+// addSignalRow puts a signal behind the row of its item.
+func (s *Scheduler) addSignalRow(ctx context.Context, item *relays.WaitingItem, body *raftfsm.Signal) error {
+	c, err := s.beginCall(ctx)
+	if err != nil {
+		return err
+	}
+	// Otherwise the relay raises the level, although the caller may have asked to keep it.
+	if err := c.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level10, Field: "Signal"}); err != nil {
+		return err
+	}
+	isAdded, err := item.AddSignal(ctx, body.Name, body.Value)
+	switch {
+	case err != nil:
+		return errs.Also(err, relays.ErrUnavailable)
+	case !isAdded: // the row has become an item, or never will
+		return s.signal(ctx, body, nil)
+	}
+	return nil
 }
 
 func (s *Scheduler) awaitItem(ctx context.Context, job, key string) {
@@ -112,15 +133,23 @@ func (s *Scheduler) eraseSignalRows(ctx context.Context, c *commit.Call, erasure
 	if !s.relays.HasTables() {
 		return nil
 	}
-	var lines []relays.Line
-	err := s.view(func(r *store.Reader) (err error) {
-		for i := 0; i < len(erasures) && err == nil; i++ {
-			lines, err = appendSignalLines(lines, r, erasures[i])
+	readPage := func(r *store.Reader) (page []relays.Line, more bool, err error) {
+		some := erasures[:min(len(erasures), ledger.PageSize)]
+		erasures = erasures[len(some):]
+		for i := 0; i < len(some) && err == nil; i++ {
+			page, err = appendSignalLines(page, r, some[i])
 		}
-		return err
-	})
-	if err != nil || len(lines) == 0 {
-		return err
+		return page, len(erasures) > 0, err
+	}
+	var lines []relays.Line
+	for l, err := range ledger.Pages(ctx, s.source(), readPage) {
+		if err != nil {
+			return err
+		}
+		lines = append(lines, l)
+	}
+	if len(lines) == 0 {
+		return nil
 	}
 	if err := s.relays.EraseSignals(ctx, lines); err != nil {
 		return errs.Uncertain(fmt.Errorf("chronos: the outbox may still have signals for the items, so repeat the call: %w", err))

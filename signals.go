@@ -93,7 +93,8 @@ func (c *handlerCall) readSignal(name string) (signal steps.Signal, _ error) {
 // [Scheduler.Signal] has the rules.
 //
 // It also finds an item that is committed in an outbox whose relay runs on this scheduler. If that row does not pass at once,
-// the signal waits in the outbox, too, and the call returns nil; a later refusal is then a finding.
+// the signal waits in the outbox, too, and the call returns nil. It may then still lose to a short timeout, and its refusal is
+// a finding.
 func (j *TypedJob[T]) Signal(ctx context.Context, key, name string, value any) error {
 	payload, err := typedjson.EncodeAny(value)
 	if err != nil {

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -112,34 +113,60 @@ func (l *lane) restForCost() time.Duration {
 }
 
 // pass gives a page to the scheduler, and writes the outcomes into the table. The cancels go first, so that their earlier rows
-// never start, and their later ones need not wait. The signals go last, so that they find the items.
+// never start, and their later ones need not wait.
 func (l *lane) pass(ctx context.Context, p page) (done outcomes, err error) {
 	if len(p.cancels) > 0 {
-		err = l.passRows(ctx, p, p.cancels, (*pass).cancel, &done)
+		err = l.passCancels(ctx, p, &done)
 	}
-	if len(p.items) > 0 && err == nil {
-		err = l.passRows(ctx, p, p.items, (*pass).storeItems, &done)
-	}
-	if len(p.signals) > 0 && err == nil {
-		err = l.passRows(ctx, page{items: p.signals, isHeld: true, last: p.last}, p.signals, (*pass).storeSignals, &done)
+	if len(p.items)+len(p.signals) > 0 && err == nil {
+		err = l.passItemsAndSignals(ctx, p, &done)
 	}
 	return done, err
 }
 
-func (l *lane) passRows(ctx context.Context, of page, rows []*row, give func(*pass, context.Context) error, done *outcomes) error {
-	lines := make([]line, len(rows))
-	for i, r := range rows {
-		lines[i] = r.voidWith()
-	}
-	p := &pass{lane: l, page: of, rows: rows, reading: bridge.CallsOf(l.s).BeginReading(lines), done: done}
-	defer p.reading.End()
-	err := give(p, ctx)
-	p.reading.Stored()
+func (l *lane) passCancels(ctx context.Context, p page, done *outcomes) error {
+	cancels := l.beginPass(p, p.cancels, done)
+	defer cancels.reading.End()
+	err := cancels.cancel(ctx)
+	cancels.reading.Stored()
 	if err != nil {
 		return err
 	}
 	signal(l.progress)
-	return p.writeOutcomes(ctx)
+	return cancels.writeOutcomes(ctx)
+}
+
+// passItemsAndSignals sends the signals after the items, so that they find those. It makes no statement between the two,
+// because an item's wait may time out meanwhile.
+func (l *lane) passItemsAndSignals(ctx context.Context, p page, done *outcomes) error {
+	items := l.beginPass(p, p.items, done)
+	defer items.reading.End()
+	signals := l.beginPass(page{items: p.signals, isHeld: true, last: p.last}, p.signals, done)
+	defer signals.reading.End()
+	read, err := signals.readSignals(ctx)
+	if err == nil {
+		err = items.storeItems(ctx)
+	}
+	items.reading.Stored()
+	if err == nil {
+		signal(l.progress)
+		signals.storeSignals(ctx, read)
+	}
+	signals.reading.Stored()
+	if err != nil {
+		return err
+	}
+	signal(l.progress)
+	return cmp.Or(items.writeOutcomes(ctx), signals.writeOutcomes(ctx))
+}
+
+// beginPass returns a pass for some rows of a page. The caller ends its reading.
+func (l *lane) beginPass(of page, rows []*row, done *outcomes) *pass {
+	lines := make([]line, len(rows))
+	for i, r := range rows {
+		lines[i] = r.voidWith()
+	}
+	return &pass{lane: l, page: of, rows: rows, reading: bridge.CallsOf(l.s).BeginReading(lines), done: done}
 }
 
 // deletePassed deletes the rows that are passed, and returns how many were still there.

@@ -56,9 +56,11 @@ func (p *pass) findOrphans(ctx context.Context, signals []*relayedSignal) (err e
 		}
 		keys := p.orphans.keys[s.Job]
 		if keys == nil {
+			began := time.Now()
 			if keys, err = p.table.readKeys(ctx, s.Job); err != nil {
 				return err
 			}
+			p.sweep.reading += time.Since(began)
 			p.orphans.keys[s.Job] = keys
 		}
 		if s.isOrphan = !keys[maphash.String(keySeed, s.Key)]; !s.isOrphan {

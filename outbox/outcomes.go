@@ -14,6 +14,7 @@ type outcomes struct {
 	gone          int // before this lane could pass them
 	deleted       int64
 	mustReadAgain bool
+	hasFailures   bool // other than signals that wait for their items or are refused
 	stuck         stuck
 }
 
@@ -22,10 +23,16 @@ func (o outcomes) wasOvertaken() bool { return o.passed > 0 && o.deleted == 0 }
 
 // writeOutcomes deletes the rows that are passed, and holds or refuses those that have failed.
 func (p *pass) writeOutcomes(ctx context.Context) error {
+	if len(p.rows) == 0 {
+		return nil
+	}
 	failed, refusals := map[string][]*row{}, map[string][]*row{} // by their new errors
 	for _, r := range p.rows {
 		if errors.Is(r.err, chronos.ErrFenced) {
 			r.err = nil
+		}
+		if r.err != nil && !r.isRefused && !errors.Is(r.err, errNoItem) && !errors.Is(r.err, errBehindSignal) {
+			p.done.hasFailures = true
 		}
 		switch why := storedError(r.err); {
 		case r.isPassed:

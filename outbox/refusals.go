@@ -101,7 +101,7 @@ func (t *table) readSignalLines(ctx context.Context, ends signalEnds) (rows []*r
 	for some := range slices.Chunk(slices.Collect(maps.Keys(ends)), pageRows) {
 		marks, groups := listOf(some, func(l line) string { return l.Group })
 		err := t.queryCommitted(ctx, "SELECT id, token, job, item_group, held FROM {table} WHERE item_group IN "+marks, groups, func(found *sql.Rows) error {
-			r := &row{}
+			r := &row{version: signalVersion}
 			var held int
 			err := found.Scan(&r.id, &r.token, &r.job, &r.group, &held)
 			if r.isRefused = held == refused; r.id < ends[r.line()] {
@@ -123,5 +123,11 @@ func (t *table) refuseSignals(ctx context.Context, ends signalEnds) error {
 	if err != nil {
 		return err
 	}
-	return t.refuse(ctx, slices.DeleteFunc(rows, func(r *row) bool { return r.isRefused }), storedError(errVoidItem))
+	return t.refuseAsVoid(ctx, rows)
+}
+
+// refuseAsVoid refuses the waiting signals among some rows.
+func (t *table) refuseAsVoid(ctx context.Context, rows []*row) error {
+	waiting := slices.DeleteFunc(slices.Clone(rows), func(r *row) bool { return r.version != signalVersion || r.isRefused })
+	return t.refuse(ctx, waiting, storedError(errVoidItem))
 }

@@ -68,7 +68,7 @@ type sweep struct {
 	stuck     stuck // it leaves these out, so that its time does not depend on how many of them wait
 	hasRows   bool
 	hasPassed bool
-	reading   time.Duration // how long its pages have taken the database
+	reading   time.Duration // how long its pages and keys have taken the database
 }
 
 func (r *relay) run(ctx context.Context) {
@@ -158,6 +158,9 @@ func (r *relay) passHeld(ctx context.Context, waiting *backlog) (pause, error) {
 	r.sweep.after = p.last
 	leavesOutMore := r.sweep.stuck.add(done.stuck)
 	isFutile := done.passed+done.gone == 0 && !leavesOutMore
+	if waiting.holdsTimers() && len(p.signals) > 0 && !done.hasFailures { // waiting signals say nothing about the later rows
+		isFutile = false
+	}
 	waiting.endIf(isFutile || p.last >= waiting.lastID())
 	if isFutile || done.wasOvertaken() {
 		rest := min(futileRest*time.Since(began), restFor)

@@ -37,6 +37,9 @@ const (
 //	last_error    why
 const columns = "id, token, version, job, item_group, request, payload, payload_size, written_at, held, last_error"
 
+// insertInto begins a statement that writes a row.
+const insertInto = "INSERT INTO {table} (token, version, job, item_group, request, payload, payload_size, written_at)"
+
 // schemas have the statements that create a table. {schema} is empty or ends with a dot.
 var schemas = map[Dialect][]string{
 	PostgreSQL: {
@@ -136,7 +139,7 @@ func (t *table) quote(name string) string {
 
 func (t *table) setName(quoted string) {
 	t.quoted = quoted
-	t.insertion = t.bind("INSERT INTO {table} (token, version, job, item_group, request, payload, payload_size, written_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
+	t.insertion = t.bind(insertInto + " VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
 }
 
 // resolve puts the schema into the name of the table, so that a transaction for a tenant writes where the relay reads.

@@ -30,10 +30,10 @@ func (t servedTable) FindItem(ctx context.Context, job, key string) (*relays.Wai
 		return nil, err
 	}
 	var item *row
-	query := fmt.Sprintf("SELECT token, held FROM {table} WHERE version = %d AND job = ? AND %s", itemVersion, t.requestHas())
+	query := fmt.Sprintf("SELECT id, token, held FROM {table} WHERE version = %d AND job = ? AND %s", itemVersion, t.requestHas())
 	err = t.queryCommitted(ctx, query, []any{job, keyField + string(quoted)}, func(found *sql.Rows) error {
 		r := &row{}
-		err := found.Scan(&r.token, &r.isHeld)
+		err := found.Scan(&r.id, &r.token, &r.isHeld)
 		if !t.silence.isVoid(r) {
 			item = r
 		}
@@ -45,8 +45,8 @@ func (t servedTable) FindItem(ctx context.Context, job, key string) (*relays.Wai
 	if !item.isHeld { // the next poll may be far
 		t.box.writes.add(writeOfRow{token: item.token}, item.token)
 	}
-	return &relays.WaitingItem{IsHeld: item.isHeld, AddSignal: func(ctx context.Context, name string, value []byte) error {
-		return t.addSignal(ctx, job, key, name, value)
+	return &relays.WaitingItem{IsHeld: item.isHeld, AddSignal: func(ctx context.Context, name string, value []byte) (bool, error) {
+		return t.addSignal(ctx, item, signalLine(job, key), storedRequest{Key: key, Name: name}, value)
 	}}, nil
 }
 
@@ -56,20 +56,44 @@ type writeOfRow struct {
 	token string
 }
 
-func (t servedTable) addSignal(ctx context.Context, job, key, name string, value []byte) error {
-	value = slices.Clone(value) // the statement may outlast the call
-	_, err := promptly(ctx, voidPatience, func(ctx context.Context) (none struct{}, _ error) {
-		return none, t.inSession(ctx, false, func(s session) error { return t.box.writeSignal(ctx, s, job, key, name, value) })
+// addSignal writes the row of a signal if that of its item is still there. It locks that, so whoever deletes it finds the
+// signal afterwards.
+func (t servedTable) addSignal(ctx context.Context, item *row, l line, request storedRequest, value []byte) (isAdded bool, _ error) {
+	token, values, err := newRow(ctx, signalVersion, l, request, slices.Clone(value)) // the statement may outlast the call
+	if err != nil || t.silence.isVoid(item) {
+		return false, err
+	}
+	statement := insertInto + " SELECT ?, ?, ?, ?, ?, ?, ?, ? FROM {table} AS item WHERE item.id = ? AND item.token = ?" + shareLocks[t.dialect]
+	added, err := promptly(ctx, voidPatience, func(ctx context.Context) (added int64, err error) {
+		err = t.inSession(ctx, true, func(s session) error {
+			result, err := s.ExecContext(ctx, t.bind(statement), append(values, item.id, item.token)...)
+			if err == nil {
+				added, err = result.RowsAffected()
+			}
+			return err
+		})
+		return added, err
 	})
 	if err != nil {
-		return errs.Uncertain(fmt.Errorf("chronos: the item still waits in the outbox, which has not taken the signal; "+
+		return false, errs.Uncertain(fmt.Errorf("chronos: the item still waits in the outbox, which has not taken the signal; "+
 			"repeat the call, or inside a transaction use Signal of the outbox's job: %w", err))
 	}
-	return nil
+	if added > 0 {
+		t.box.writes.add(writeOfRow{token: token}, token)
+	}
+	return added > 0, nil
 }
+
+// shareLocks end a query whose rows must stay until its transaction ends. SQLite has only one writer anyway.
+var shareLocks = map[Dialect]string{PostgreSQL: " FOR SHARE", MySQL: " LOCK IN SHARE MODE"}
 
 // EraseSignals implements relays.Table.
 func (t *table) EraseSignals(ctx context.Context, lines []line) error {
+	if len(lines) > pageRows { // most tables have no signals, and one query tells that
+		if may, err := promptly(ctx, voidPatience, t.mayHaveSignals); !may || err != nil {
+			return asClosed(err)
+		}
+	}
 	for some := range slices.Chunk(lines, pageRows) {
 		ends := signalEnds{}
 		for _, l := range some {
@@ -80,6 +104,13 @@ func (t *table) EraseSignals(ctx context.Context, lines []line) error {
 		}
 	}
 	return nil
+}
+
+func (t *table) mayHaveSignals(ctx context.Context) (may bool, _ error) {
+	var highest int
+	query := fmt.Sprintf("SELECT coalesce(max(version), 0) FROM {table} WHERE version >= %d", signalVersion)
+	err := t.queryCommitted(ctx, query, nil, func(found *sql.Rows) error { return found.Scan(&highest) })
+	return highest > 0, err
 }
 
 // eraseSignals deletes the rows of some lines of signals, and waits voidPatience for each answer.

@@ -42,11 +42,7 @@ func (j *TypedJob[T]) Signal(ctx context.Context, tx Tx, key, name string, value
 	if err := cmp.Or(checkTx(tx), checkJob(j.id), checkSignal(key, name, payload)); err != nil {
 		return err
 	}
-	return j.box.writeSignal(ctx, tx, j.id, key, name, payload)
-}
-
-func (b *Outbox) writeSignal(ctx context.Context, tx Tx, job, key, name string, value []byte) error {
-	return b.write(ctx, tx, signalVersion, signalLine(job, key), storedRequest{Key: key, Name: name}, value)
+	return j.box.write(ctx, tx, signalVersion, signalLine(j.id, key), storedRequest{Key: key, Name: name}, payload)
 }
 
 func signalLine(job, key string) line { return relays.SignalLine(job, store.BareHash(key)) }
@@ -66,27 +62,21 @@ func (r *row) signal(now time.Time) (bridge.SignalRow, error) {
 type relayedSignal struct {
 	*row
 	bridge.SignalRow
+	isBehind bool // an earlier signal of its line waits outside the page
 	isOrphan bool // it has waited long enough, and no row has its key
 	hasItem  bool // the scheduler has answered, and has found the item
 }
 
-func (p *pass) storeSignals(ctx context.Context) error {
-	signals, err := p.readSignals(ctx)
-	if err != nil {
-		return err
-	}
-	blockers, err := p.table.firstOutside(ctx, p.page, p.rows)
-	if err != nil {
-		return err
-	}
+// storeSignals gives the scheduler what readSignals has returned. It does not ask the database.
+func (p *pass) storeSignals(ctx context.Context, signals []*relayedSignal) {
 	if mayBeVoid := p.reading.BeginStoring(); mayBeVoid(relays.Signals) {
-		return nil
+		return
 	}
 	// An item may appear between two commands. So a line goes on only after its first signal has found the item.
 	var firsts, others []*relayedSignal
 	firstOf := map[line]*relayedSignal{}
 	for _, s := range signals {
-		if id, has := blockers[s.line()]; has && id < s.id {
+		if s.isBehind {
 			s.err = errBehindSignal
 		} else if firstOf[s.line()] != nil {
 			others = append(others, s)
@@ -104,24 +94,30 @@ func (p *pass) storeSignals(ctx context.Context) error {
 	for _, s := range others {
 		if first := firstOf[s.line()]; errors.Is(first.err, chronos.ErrFenced) {
 			s.err = first.err
+		} else if s.isOrphan && errors.Is(first.err, errOrphan) {
+			s.err, s.isRefused = errOrphan, true
 		} else if !first.hasItem {
 			s.err = errBehindSignal
 		}
 	}
 	p.send(ctx, others)
-	return nil
 }
 
 // readSignals returns the rows that are still there, and refuses those that are damaged.
 func (p *pass) readSignals(ctx context.Context) (signals []*relayedSignal, _ error) {
-	if err := p.table.readBodies(ctx, p.rows); err != nil {
+	if err := p.table.readBodies(ctx, p.notVoid(p.rows)); err != nil {
+		return nil, err
+	}
+	blockers, err := p.table.firstOutside(ctx, p.page, p.rows)
+	if err != nil {
 		return nil, err
 	}
 	for _, r := range p.rows {
 		if r.body == nil {
 			continue
 		}
-		s := &relayedSignal{row: r}
+		id, has := blockers[r.line()]
+		s := &relayedSignal{row: r, isBehind: has && id < r.id}
 		if s.SignalRow, r.err = r.signal(time.Now()); r.err != nil {
 			r.isRefused = true
 			continue

@@ -45,6 +45,8 @@ func (l *lane) await(ctx context.Context, limit time.Duration) bool {
 
 func (b *backlog) isNew() bool { return b != nil && !b.hasBegun }
 
+func (b *backlog) holdsTimers() bool { return b != nil && !b.isOver }
+
 func (b *backlog) lastID() int64 {
 	if b == nil {
 		return 0
@@ -53,7 +55,7 @@ func (b *backlog) lastID() int64 {
 }
 
 func (b *backlog) endIf(isOver bool) {
-	if b != nil && isOver && !b.isOver {
+	if isOver && b.holdsTimers() {
 		b.isOver = true
 		close(b.done)
 	}

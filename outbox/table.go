@@ -19,8 +19,8 @@ const (
 	pageBytes = 4 << 20 // of payloads
 )
 
-// A table makes the statements of an outbox. None of them locks a row that it does not change, so a relay and a
-// transaction that only inserts never wait for each other, except on SQLite.
+// A table makes the statements of an outbox. None of them locks a row that it does not change or has not seen committed,
+// so a relay and a transaction that only inserts never wait for each other, except on SQLite.
 type table struct {
 	db           *sql.DB
 	dialect      Dialect

@@ -43,20 +43,26 @@ func (b *Outbox) Trigger(ctx context.Context, tx Tx, job string, req chronos.Tri
 
 // write writes a row with the actor of ctx.
 func (b *Outbox) write(ctx context.Context, tx Tx, version int, l line, request storedRequest, payload []byte) error {
-	request.Actor = bridge.ActorOf(ctx)
-	if err := checkText("actor", request.Actor, maxName); err != nil {
-		return err
-	}
-	text, err := json.Marshal(request)
+	token, values, err := newRow(ctx, version, l, request, payload)
 	if err != nil {
 		return err
 	}
-	token := rand.Text()
-	if _, err := tx.ExecContext(ctx, b.table.insertion, token, version, l.Job, l.Group, string(text), payload, len(payload), time.Now().UnixNano()); err != nil {
+	if _, err := tx.ExecContext(ctx, b.table.insertion, values...); err != nil {
 		return fmt.Errorf("outbox: writing a row for job %s: %w", l.Job, err)
 	}
 	b.writes.add(tx, token)
 	return nil
+}
+
+// newRow returns the values for insertInto, with the actor of ctx.
+func newRow(ctx context.Context, version int, l line, request storedRequest, payload []byte) (token string, values []any, _ error) {
+	request.Actor = bridge.ActorOf(ctx)
+	if err := checkText("actor", request.Actor, maxName); err != nil {
+		return "", nil, err
+	}
+	text, err := json.Marshal(request)
+	token = rand.Text()
+	return token, []any{token, version, l.Job, l.Group, string(text), payload, len(payload), time.Now().UnixNano()}, err
 }
 
 func checkTx(tx Tx) error {

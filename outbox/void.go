@@ -46,7 +46,7 @@ type silence struct {
 	mu       sync.Mutex
 	relays   int
 	beganAt  time.Time       // zero if there is no silence
-	void     map[string]*row // by token: the rows whose deletion has not been answered. The relays leave them
+	void     map[string]*row // by token: the rows whose deletion has not been answered, and their signals. The relays leave them
 	recent   int             // silences in which the caller may have been in its own way
 	waitedAt time.Time       // when a whole wait was last in vain
 }
@@ -96,13 +96,17 @@ func (s *silence) countRelays(n int) {
 	s.relays += n
 }
 
-// deleteVoid deletes the rows that calls could not.
+// deleteVoid deletes the rows that calls could not, and refuses their signals.
 func (t *table) deleteVoid(ctx context.Context) error {
 	s := t.silence
 	s.mu.Lock()
 	rows := slices.Collect(maps.Values(s.void))
 	s.mu.Unlock()
-	if _, err := t.remove(ctx, rows); err != nil {
+	if err := t.refuseAsVoid(ctx, rows); err != nil {
+		return err
+	}
+	items := slices.DeleteFunc(slices.Clone(rows), func(r *row) bool { return r.version == signalVersion })
+	if _, err := t.remove(ctx, items); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -156,25 +160,31 @@ func (t *table) Void(ctx context.Context, l line, insists bool) (keys []string, 
 		rows, err := promptly(ctx, toRead, func(ctx context.Context) ([]*row, error) { return t.readLine(ctx, l, math.MaxInt64) })
 		mayBeInOwnWay := isPoolFull
 		signals := signalEnds{}.add(rows, math.MaxInt64)
-		if err == nil && l.Job == "" && len(signals) > 0 { // first, because a repeat finds them only by those rows
+		erasesSignals := l.Job == "" && len(signals) > 0
+		var signalRows []*row
+		if err == nil && erasesSignals { // first, because a repeat finds them only by those rows
 			err = t.eraseSignals(ctx, signals)
-			signals = nil
+		} else if err == nil && len(signals) > 0 { // now, because after a silence the keys may have new items and signals
+			signalRows, err = promptly(ctx, toRead, func(ctx context.Context) ([]*row, error) { return t.readSignalLines(ctx, signals) })
 		}
 		if err == nil && len(rows) > 0 {
 			mayBeInOwnWay = t.dialect == SQLite
 			_, err = promptly(ctx, toDelete, func(ctx context.Context) (int64, error) {
-				if _, err := t.remove(ctx, rows); err != nil {
+				if _, err := t.remove(ctx, rows); err != nil || erasesSignals {
 					return 0, err
 				}
 				return 0, t.refuseSignals(ctx, signals)
 			})
+		}
+		if err == nil && erasesSignals { // a direct signal could add a row as long as that of its item was there
+			err = t.eraseSignals(ctx, signals)
 		}
 		switch {
 		case errors.Is(err, errSilent) && insists: // its repeat finds the rows, and until then a cancel among them counts
 			t.silence.begin(nil, false)
 			return keys, err
 		case errors.Is(err, errSilent):
-			t.silence.begin(rows, mayBeInOwnWay)
+			t.silence.begin(slices.Concat(rows, signalRows), mayBeInOwnWay)
 		case err != nil && errors.Is(err, errClosed()):
 			return keys, relays.ErrClosed
 		case err != nil:

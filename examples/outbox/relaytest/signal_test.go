@@ -8,26 +8,29 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/outbox"
 )
 
-// orders is a job whose items wait a minute for the signal "paid".
+// orders is a job whose items wait for the signal "paid".
 type orders struct {
 	*service
-	job *chronos.TypedJob[string]
+	job     *chronos.TypedJob[string]
+	timeout time.Duration
 
 	mu  sync.Mutex
 	got map[string]string // by key
 }
 
 func (p *service) orders() *orders {
-	o := &orders{service: p, got: map[string]string{}}
+	o := &orders{service: p, timeout: time.Minute, got: map[string]string{}}
 	o.define()
 	o.orderDirectly("z") // the first item creates the job
 	_, err := o.job.Cancel(p.Context(), "z")
@@ -37,7 +40,7 @@ func (p *service) orders() *orders {
 
 func (o *orders) define() {
 	o.job = chronos.Define(o.s, chronos.Job{ID: "orders", Parallel: 10}, func(ctx context.Context, _ chronos.Execution, key string) error {
-		value, err := chronos.Await[string](ctx, "paid", time.Minute)
+		value, err := chronos.Await[string](ctx, "paid", o.timeout)
 		if errors.Is(err, chronos.ErrNoSignal) {
 			value = "timeout"
 		} else if err != nil {
@@ -174,6 +177,16 @@ func signalRemoval(p *service) {
 		o.do("order d1")
 		return false
 	})
+
+	var many []chronos.TriggerRequest
+	for _, key := range numbered("e", 1100) { // more than one query and one view have
+		many = append(many, chronos.TriggerRequest{Key: key, Group: "e"})
+	}
+	_, err = p.s.TriggerAll(p.Context(), "orders", many)
+	p.must(err)
+	o.do("pay e0 first", "pay e1099 last")
+	p.erase("e")
+	p.want("after a large erasure", p.signalRows(), "1 waiting, 2 refused")
 }
 
 func onOrders(t *testing.T, test func(o *orders, r *rig.Node)) {
@@ -227,6 +240,108 @@ func TestSignalRowsGoBeforeTimeouts(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		r.want("results", o.results(), "map[a1:punctual b1:timeout]")
 		r.want("rows", r.signalRows(), "0 waiting, 1 refused")
+	})
+}
+
+func TestWaitingSignalsDoNotEndTheHold(t *testing.T) {
+	var o *orders
+	afterOutage(t, func(r *restart) {
+		o = r.orders()
+		o.orderDirectly("a1")
+	}, func(r *restart) {
+		o.define()
+		o.do("pay b1 waits", "pay b1 behind", "pay c1 waits", "pay a1 punctual")
+		r.exec("UPDATE {table} SET held = 1, payload_size = 5000000, written_at = written_at - 30000000000") // each is a page
+		r.watch(func(query string) error {
+			if strings.Contains(query, "held = 1 AND id >") {
+				time.Sleep(200 * time.Millisecond)
+			}
+			return nil
+		})
+		r.node.Start()
+		r.relay()
+		time.Sleep(5 * time.Second)
+		r.want("results", o.results(), "map[a1:punctual]")
+	})
+}
+
+func TestSignalFollowsItsItemWithoutAStatement(t *testing.T) {
+	onOrders(t, func(o *orders, r *rig.Node) {
+		o.timeout = time.Second
+		r.Start()
+		time.Sleep(2 * time.Second)
+		o.do("order a1", "pay a1 early")
+		box := o.watchedBox()
+		o.watch(func(string) error {
+			time.Sleep(2 * o.timeout)
+			return nil
+		})
+		o.run(box, o.s)
+		time.Sleep(30 * time.Second)
+		o.before.Store(nil)
+		o.want("results", o.results(), "map[a1:early]")
+	})
+}
+
+func TestOneSweepRefusesAllOrphansOfAKey(t *testing.T) {
+	onOrders(t, func(o *orders, _ *rig.Node) {
+		o.do("pay a1 old", "pay a1 old", "pay a1 old")
+		o.exec("UPDATE {table} SET held = 1, written_at = 1")
+		o.do("pay a1 young")
+		var searches atomic.Int64
+		o.watch(func(query string) error {
+			if strings.HasPrefix(query, "SELECT request FROM") {
+				searches.Add(1)
+			}
+			return nil
+		})
+		o.relay()
+		time.Sleep(5 * time.Second)
+		o.want("rows and searches for keys", []any{o.signalRows(), searches.Load()}, "[1 waiting, 3 refused 1]")
+	})
+}
+
+func TestDirectSignalBesideAnErasure(t *testing.T) {
+	onOrders(t, func(o *orders, _ *rig.Node) {
+		o.stick("a")
+		o.stick("b")
+		o.do("order a1", "order b1")
+		o.relay()
+		o.awaitRows(4, 4)
+
+		o.after("SELECT id, token, held FROM", func() { o.erase("a") })
+		rig.WantError(o.T, o.job.Signal(o.Context(), "a1", "paid", "secret"), chronos.ErrNotFound)
+		o.want("an erasure before the insertion", o.signalRows(), "0 waiting, 0 refused")
+
+		o.after("item_group, held FROM", func() { // the erasure has looked for signals, and not deleted the item's row yet
+			o.want("the signal", o.job.Signal(o.Context(), "b1", "paid", "secret"), nil)
+		})
+		o.erase("b")
+		o.want("an erasure around the insertion", o.signalRows(), "0 waiting, 0 refused")
+	})
+}
+
+func TestCancelRefusesSignalsAfterASilence(t *testing.T) {
+	onOrders(t, func(o *orders, r *rig.Node) {
+		mend := o.stick("a")
+		o.do("order a1", "pay a1 void")
+		o.relay()
+		o.awaitRows(3, 3)
+		answers := make(chan struct{})
+		o.watch(func(query string) error {
+			if strings.HasPrefix(query, "DELETE") || strings.HasPrefix(query, "UPDATE") {
+				<-answers
+			}
+			return nil
+		})
+		_, err := o.s.CancelGroup(o.Context(), "orders", "a")
+		o.want("the cancel", err, nil)
+		mend()
+		o.do("order a1", "pay a1 anew")
+		close(answers)
+		r.Start()
+		time.Sleep(5 * time.Second)
+		o.want("outcome", []any{o.results(), o.signalRows()}, "[map[a1:anew] 0 waiting, 1 refused]")
 	})
 }
 
@@ -314,9 +429,16 @@ func TestSignalsBesideTheRelayOfAnotherNode(t *testing.T) {
 		p := newSimulated(t, c.LeaderNode())
 		follower := c.Nodes[c.Follower()]
 		o := p.orders()
-		p.want("level", p.s.Status().Level, 9)
-		o.do("order a1", "pay a1 x")
+		mend := o.stick("a")
+		o.do("order a1")
 		stop := p.relay()
+		p.awaitRows(2, 2)
+		keepsLevel := bridge.WithScope(p.Context(), func(s *bridge.Scope) { s.KeepLevel = true })
+		_, isRefused := errors.AsType[*bridge.LevelError](o.job.Signal(keepsLevel, "a1", "paid", "x"))
+		p.want("a direct signal that keeps the level", []any{isRefused, o.signalRows()}, "[true 0 waiting, 0 refused]")
+		p.want("level", p.s.Status().Level, 9)
+		o.do("pay a1 x")
+		mend()
 		p.awaitRows(0, 0)
 		p.want("level after a signal", p.s.Status().Level, 10)
 		stop()

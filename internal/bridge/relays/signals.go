@@ -3,6 +3,7 @@ package relays
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"sync"
 	"time"
 )
@@ -17,11 +18,16 @@ func SignalLine(job string, keyHash []byte) Line {
 	return Line{Job: job, Group: Signals.Group + hex.EncodeToString(keyHash)}
 }
 
+// ErrUnavailable accompanies the error of a direct signal that needs a database which fails. The text of that error is the
+// driver's, and may name the database's user and host.
+var ErrUnavailable = errors.New("outbox: the database is unavailable")
+
 // A WaitingItem is the committed row of an item.
 type WaitingItem struct {
 	IsHeld bool
-	// AddSignal commits the row of a signal for the item, with the actor of ctx. It waits for at most a second.
-	AddSignal func(ctx context.Context, name string, value []byte) error
+	// AddSignal commits the row of a signal for the item, with the actor of ctx, unless the item's row is gone or void by
+	// now. It waits for at most a second.
+	AddSignal func(ctx context.Context, name string, value []byte) (isAdded bool, _ error)
 }
 
 // Refusals counts the rows of the signals for one job that the scheduler has refused.
