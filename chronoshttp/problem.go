@@ -13,6 +13,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 )
 
 // Codes of problems. They are part of the API, and so are the anchors of
@@ -115,6 +116,10 @@ func problemOf(err error) problem {
 	}
 	if rise, ok := errors.AsType[*bridge.LevelError](err); ok {
 		return levelProblem(rise)
+	}
+	if errors.Is(err, relays.ErrUnavailable) { // only the log gets the driver's text
+		return problem{Status: http.StatusServiceUnavailable, Code: codeUnavailable, Uncertain: errors.Is(err, chronos.ErrUncertain),
+			Detail: "the item may still wait in the outbox, whose database is unavailable; repeat the request"}
 	}
 	p = problem{Status: http.StatusInternalServerError, Code: codeInternal, Detail: err.Error()}
 	for _, s := range sentinels {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/bridge/relays"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -176,5 +178,30 @@ func TestAwaitedBySelectsChildren(t *testing.T) {
 			r.pass(2 * time.Second)
 		}
 		equal(t, "the other parent", r.shown(parents[1].ID).Waiting, chronos.WaitingChildren)
+	})
+}
+
+// deadTable is the table of an outbox whose database fails at the search for the key "search", and otherwise at the insertion.
+type deadTable struct{ relays.Table }
+
+func (deadTable) Refusals() []relays.Refusals { return nil }
+
+func (deadTable) FindItem(_ context.Context, _, key string) (*relays.WaitingItem, error) {
+	err := errors.New("failed to connect as user=SECRET")
+	if key == "search" {
+		return nil, err
+	}
+	return &relays.WaitingItem{IsHeld: true, AddSignal: func(context.Context, string, []byte) (bool, error) { return false, err }}, nil
+}
+
+func TestSignalWhileTheOutboxFails(t *testing.T) {
+	var log testrig.SafeBuffer
+	bubble(t, Config{Authorize: anybody, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, r *rig) {
+		defer bridge.Of(r.s).Relays.Add(&relays.Relay{Table: deadTable{}, PassWaiting: func(context.Context) {}})()
+		for i, key := range []string{"search", "insertion"} {
+			p := r.signal("/jobs/orders", object{"key": key, "name": "paid"}).problem(http.StatusServiceUnavailable, codeUnavailable, "")
+			equal(t, "the answer has the cause", strings.Contains(p.Detail, "SECRET"), false)
+			equal(t, "causes in the log", strings.Count(log.String(), "SECRET"), i+1)
+		}
 	})
 }
