@@ -161,7 +161,7 @@ func getExecution(c *call) error {
 			return err
 		}
 		out.Steps = showSteps(finished, unhandled)
-		out.Signal = awaitedSignal(x, finished)
+		out.Signal = c.awaitedSignal(x)
 	}
 	var logs []chronos.AttemptLog
 	for _, l := range interim {

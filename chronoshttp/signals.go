@@ -2,11 +2,11 @@ package chronoshttp
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/store"
 )
 
 const signalRules = "The first signal of a name counts, and a repeat succeeds. 409 if the handler will not see it, because its wait has timed out or it has ended. " +
@@ -70,19 +70,22 @@ func (c *call) answerSignal(err error) error {
 // showWithSignal is showExecution for a list, with the name of the signal that the execution waits for.
 func (c *call) showWithSignal(x chronos.Execution) apijson.Execution {
 	out := showExecution(x, false)
-	if x.Waiting == chronos.WaitingSignal {
-		steps, _ := c.sched().Steps(c.ctx, x.ID) // the execution may be gone by now, and the list is right without the name
-		out.Signal = awaitedSignal(x, steps)
-	}
+	out.Signal = c.awaitedSignal(x)
 	return out
 }
 
 // awaitedSignal returns the name of the signal that an execution waits for, "" if there is none.
-func awaitedSignal(x chronos.Execution, steps []chronos.SavedStep) string {
-	for _, s := range slices.Backward(steps) {
-		if x.Waiting == chronos.WaitingSignal && s.Waiting == chronos.WaitingSignal {
-			return s.Name
-		}
+func (c *call) awaitedSignal(x chronos.Execution) (name string) {
+	if x.Waiting != chronos.WaitingSignal {
+		return ""
 	}
-	return ""
+	job, exec, _ := store.SplitID(x.ID)
+	_ = bridge.Of(c.sched()).Source.View(func(r *store.Reader) error { // the answer is right without the name
+		record, err := r.Execution(job, exec)
+		if record.GetAwaited() == store.Awaited_AWAITED_SIGNAL {
+			name = record.GetAwaitedName()
+		}
+		return err
+	})
+	return name
 }

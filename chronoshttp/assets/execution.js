@@ -33,13 +33,25 @@ export function executionPage(id) {
   const children = h('div', { id: 'children' }); const countChildren = childCounter();
   const output = textCard('Output'); const log = textCard('Log of the running attempt'); const payload = textCard('Payload');
   const again = () => update().catch(complainIn(error));
-  let timer; let left = false; let read = null;
+  let timer; let left = false; let read = null; let uncounted = null; let isCounting = false;
+
+  // A count may take seconds, or fail, so the page does not wait for it. Only one runs at a time.
+  async function showChildren(newest) {
+    uncounted = newest;
+    if (isCounting) return;
+    isCounting = true;
+    while (uncounted && !left) {
+      const x = uncounted; uncounted = null;
+      await countChildren(x).catch(unless(403)).then((counts) => swap(children, counts && childrenCard(x, counts))).catch(complainIn(children));
+    }
+    isCounting = false;
+  }
 
   async function update() {
     clearTimeout(timer);
     const x = await get(base); const mayNeedHelp = x.status !== 'succeeded';
-    const [before, after, job, pause, settled, childCounts] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`),
-      mayNeedHelp ? get(`/jobs/${path(x.job)}`).catch(unless(404)) : null, mayNeedHelp && x.group ? pauseOf(x.job, x.group) : null, isSettled(x), countChildren(x).catch(unless(403))]);
+    const [before, after, job, pause, settled] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`),
+      mayNeedHelp ? get(`/jobs/${path(x.job)}`).catch(unless(404)) : null, mayNeedHelp && x.group ? pauseOf(x.job, x.group) : null, isSettled(x)]);
     if (!x.has_payload || !x.attempt) read = null; // a newer trigger can replace one that has not started
     if (x.has_payload && may('payload')) read ??= await get(`${base}:payload`).catch(unless(403));
     clearTimeout(timer);
@@ -51,7 +63,7 @@ export function executionPage(id) {
     top.show([lasting, awaitsRetry(x), job?.state.paused, job?.state.generation, pause, settled], () => outcome({ ...x, settled }, job, pause, again));
     history.show(lasting, () => story(x));
     swap(about, summary(x));
-    swap(children, childCounts && childrenCard(x, childCounts));
+    showChildren(x);
     swap(inner, internals(x));
     swap(parents, before && parentsCard(x, before.items));
     swap(followers, after && followersCard(after));
