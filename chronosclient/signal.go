@@ -42,6 +42,9 @@ func (c *Client) Signal(ctx context.Context, id, name string, payload []byte) er
 }
 
 // Signal sends a signal to the item with this TriggerRequest.Key. The value is sent as JSON. [Client.Signal] has the rules.
+//
+// If the item is still a row of the scheduler's outbox, nil may mean that the signal waits there, too. It can then still lose
+// to a short timeout, or be refused, which only the finding "signal-refused" tells.
 func (j *TypedJob[T]) Signal(ctx context.Context, key, name string, value any) error {
 	if err := cmp.Or(checkJob("job", j.id), checkName("key", key), checkSize("key", len(key), 256)); err != nil {
 		return err

@@ -23,7 +23,10 @@ Its handler gets the signal from Await, also if it does not wait for it yet.
 "chronos why" shows the name that a run waits for.
 
 The first signal of a name counts: a repeat succeeds, and changes nothing. The
-command fails if the wait has timed out, or the run has ended without it.`,
+command fails if the wait has timed out, or the run has ended without it.
+
+If the item is still a row of an outbox, the signal may wait there, too. If it
+is refused later, that is the finding "signal-refused".`,
 		Example: `  chronos signal orders:0d5c2e6f0b1f8000-7k2m approved
   chronos signal orders paid --key order/17 --payload-file payment.json
   echo true | chronos signal orders approved --key order/17 --payload-file -`,
@@ -61,7 +64,7 @@ command fails if the wait has timed out, or the run has ended without it.`,
 			case isExecution(id):
 				return c.say("%s has the signal %s", id, strconv.Quote(name))
 			}
-			return c.say("the item %s of %s has the signal %s", strconv.Quote(key), id, strconv.Quote(name))
+			return c.say("the signal %s is stored for the item %s of %s", strconv.Quote(name), strconv.Quote(key), id)
 		},
 	}
 	cmd.Flags().StringVar(&key, "key", "", "with a job: the `KEY` with which the item was triggered")

@@ -43,7 +43,7 @@ func TestSignalAndWhatWaitsForIt(t *testing.T) {
 		for _, w.in = range []string{"", "private"} {
 			w.says(exitFailed, "signal "+id+" paid --payload-file -", "is not JSON", "!private")
 		}
-		w.says(exitDone, "signal job paid --key order/17", `the item "order/17" of job has the signal "paid"`)
+		w.says(exitDone, "signal job paid --key order/17", `the signal "paid" is stored for the item "order/17" of job`)
 		r.AdvanceTo("00:01:10")
 		w.says(exitDone, "why "+id, `waits for signal "approved", without a timeout.`, `"approved", a wait for the signal, without a timeout`, "!0001", "!2262")
 		w.says(exitDone, "runs job", `waits for signal "approved", no timeout`)
