@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.27.0
 
-require github.com/chronos-go/chronos v0.0.0-20270109124603-2eb125f43f13
+require github.com/chronos-go/chronos v0.0.0-20270109154633-57453da60f91
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
