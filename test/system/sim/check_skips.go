@@ -94,8 +94,8 @@ func waitsBehindInterruptedRun(run, previous chronos.Execution) bool {
 	return run.CreatedAt.Sub(run.Due) > time.Second && hadBegun && !previous.CreatedAt.After(run.Due)
 }
 
-// waitsBehindLateRuns reports whether the last of some runs belongs to a catch-up: a due time was recorded late, and
-// the job has not been idle since.
+// waitsBehindLateRuns reports whether the last of some runs belongs to a catch-up: a due time was recorded late, or has
+// waited behind an item or a backfill, and the job has not been idle since.
 func waitsBehindLateRuns(dump *jobDump, runs []chronos.Execution) bool {
 	last := len(runs) - 1
 	first := last
@@ -103,7 +103,10 @@ func waitsBehindLateRuns(dump *jobDump, runs []chronos.Execution) bool {
 		first--
 	}
 	return slices.ContainsFunc(dump.records, func(r chronos.Execution) bool {
-		wasLate := r.Origin == chronos.OriginSchedule && r.CreatedAt.Sub(r.Due) > time.Second
+		if r.Origin != chronos.OriginSchedule {
+			return !r.CreatedAt.After(runs[first].CreatedAt) && (!r.Final() || r.EndedAt.After(runs[first].CreatedAt))
+		}
+		wasLate := r.CreatedAt.Sub(r.Due) > time.Second
 		return wasLate && !r.CreatedAt.Before(runs[first].CreatedAt) && !r.CreatedAt.After(runs[last].CreatedAt)
 	})
 }
