@@ -120,6 +120,7 @@ func (w *week) activate(a account) {
 // order returns the subject of the order's confirmation.
 func (w *week) order(a account, product string) string {
 	id := w.request("POST", fmt.Sprintf("/customers/%d/orders", a.id), fmt.Sprintf(`{"product": %q, "quantity": 1}`, product))
+	w.request("POST", fmt.Sprintf("/orders/%d/paid", id), "")
 	return fmt.Sprintf(orderSubject, id)
 }
 
