@@ -311,20 +311,26 @@ func ExampleTypedJob_AwaitAll() {
 		if err != nil {
 			return err // as after Sleep
 		}
-		fmt.Println(ended.Succeeded, "imported,", ended.Failed, "failed")
+		if ended.Failed > 0 { // a retry would get the same counts
+			return chronos.Permanent(fmt.Errorf("rows that failed: %d", ended.Failed))
+		}
 		return nil
 	})
 	ctx := context.Background()
 	go s.Run(ctx)
 
 	x, err := files.Trigger(ctx, "names.csv", chronos.TriggerRequest{})
-	awaitEnd(s, x, err)
+	fmt.Println(awaitEnd(s, x, err).Error)
+
 	takesAccents = true
 	n, err := s.RedriveAll(ctx, chronos.Query{AwaitedBy: x.ID})
 	fmt.Println(n, "redriven", err)
+	x, err = s.Redrive(ctx, x.ID)
+	fmt.Println(awaitEnd(s, x, err).Status)
 	// Output:
-	// 2 imported, 1 failed
+	// rows that failed: 1
 	// 1 redriven <nil>
+	// succeeded
 }
 
 var keys []cipher.AEAD // the first one encrypts
