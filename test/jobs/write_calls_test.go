@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/store"
 )
 
 // A writeCall is a call that changes the state. The tests in write_path_test.go put each one through
@@ -371,7 +373,7 @@ func (f *fixture) state() string {
 	executions := map[string]int{}
 	for x, err := range f.Executions(f.ctx, chronos.Query{Job: f.id("job")}) {
 		f.must(err)
-		executions[fmt.Sprint(x.Origin, " ", x.Status, x.Dismissed, " ", x.At)]++
+		executions[fmt.Sprint(x.Origin, " ", x.Status, x.Dismissed, " ", x.At, " ", f.hasSignal(x.ID))]++
 	}
 	for kind, n := range executions {
 		lines = append(lines, fmt.Sprintln(kind, n))
@@ -384,4 +386,15 @@ func (f *fixture) state() string {
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "")
+}
+
+// hasSignal asks the store, because only a handler sees a signal through the API.
+func (f *fixture) hasSignal(id string) (has bool) {
+	job, exec, _ := store.SplitID(id)
+	f.must(bridge.Of(f.Scheduler).Source.View(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		has = x.GetHasSignal()
+		return err
+	}))
+	return has
 }
