@@ -12,11 +12,14 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
+// workflowsLimit is what the manual promises. It includes the program's own list of payloads.
+const workflowsLimit = 256
+
 // It also prints the time for each child, which must not grow with their number.
 func TestChildrenOfOneParent(t *testing.T) {
 	for _, children := range []int{10_000, 100_000} {
 		t.Run(fmt.Sprint(scaled(children)), func(t *testing.T) {
-			withinMemory(t, limit, t.TempDir, func(dir string) {
+			withinMemory(t, workflowsLimit, t.TempDir, func(dir string) {
 				s := open(t, chronos.Options{Dir: dir})
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
@@ -76,7 +79,7 @@ func TestWaitingWorkflows(t *testing.T) {
 		check(t, s.Run(ctx))
 		check(t, s.Close())
 	}
-	withinMemory(t, limit, t.TempDir, func(dir string) {
+	withinMemory(t, workflowsLimit, t.TempDir, func(dir string) {
 		run(dir, func(orders *chronos.TypedJob[int64], n int64) error {
 			_, err := orders.Trigger(t.Context(), n, chronos.TriggerRequest{Key: keyOf(n)})
 			return err
