@@ -169,6 +169,7 @@ linters:
           list-mode: strict # it knows neither Raft nor the members, and asks its node through upkeep.Node
           files: ["**/raftfsm/internal/upkeep/**", "!$test"]
           allow:
+            - cmp
             - context
             - errors
             - fmt

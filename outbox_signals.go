@@ -90,7 +90,7 @@ func (s *Scheduler) signalWaitingItem(ctx context.Context, body *raftfsm.Signal,
 		return s.addSignalRow(ctx, item, body)
 	case unanswered != nil:
 		err = fmt.Errorf("chronos: the item may still wait in the outbox, so repeat the call; inside a transaction, use Signal of the outbox's job: %w", unanswered)
-		return errs.Also(err, relays.ErrUnavailable)
+		return errs.Also(err, bridge.ErrOutboxUnavailable)
 	default:
 		return err
 	}
@@ -109,7 +109,7 @@ func (s *Scheduler) addSignalRow(ctx context.Context, item *relays.WaitingItem, 
 	isAdded, err := item.AddSignal(ctx, body.Name, body.Value)
 	switch {
 	case err != nil:
-		return errs.Also(err, relays.ErrUnavailable)
+		return errs.Also(err, bridge.ErrOutboxUnavailable)
 	case !isAdded: // the row has become an item, or never will
 		return s.signal(ctx, body, nil)
 	}

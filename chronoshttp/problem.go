@@ -13,7 +13,6 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
-	"github.com/chronos-go/chronos/internal/bridge/relays"
 )
 
 // Codes of problems. They are part of the API, and so are the anchors of
@@ -117,7 +116,7 @@ func problemOf(err error) problem {
 	if rise, ok := errors.AsType[*bridge.LevelError](err); ok {
 		return levelProblem(rise)
 	}
-	if errors.Is(err, relays.ErrUnavailable) { // only the log gets the driver's text
+	if errors.Is(err, bridge.ErrOutboxUnavailable) { // only the log gets the driver's text
 		return problem{Status: http.StatusServiceUnavailable, Code: codeUnavailable, Uncertain: errors.Is(err, chronos.ErrUncertain),
 			Detail: "the item may still wait in the outbox, whose database is unavailable; repeat the request"}
 	}

@@ -1,11 +1,16 @@
 package bridge
 
 import (
+	"errors"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/bridge/relays"
 	"github.com/chronos-go/chronos/internal/tracing"
 )
+
+// ErrOutboxUnavailable accompanies the error of a direct signal that needs a database which fails. The text of that error is
+// the driver's, and may name the database's user and host.
+var ErrOutboxUnavailable = errors.New("outbox: the database is unavailable")
 
 // A Caller is what a row of an outbox keeps of the call that has written it.
 type Caller struct {

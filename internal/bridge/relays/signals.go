@@ -3,7 +3,6 @@ package relays
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"sync"
 	"time"
 )
@@ -17,10 +16,6 @@ var Signals = Line{Group: "\x01"}
 func SignalLine(job string, keyHash []byte) Line {
 	return Line{Job: job, Group: Signals.Group + hex.EncodeToString(keyHash)}
 }
-
-// ErrUnavailable accompanies the error of a direct signal that needs a database which fails. The text of that error is the
-// driver's, and may name the database's user and host.
-var ErrUnavailable = errors.New("outbox: the database is unavailable")
 
 // A WaitingItem is the committed row of an item.
 type WaitingItem struct {
