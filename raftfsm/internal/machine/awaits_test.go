@@ -430,3 +430,47 @@ func TestShedChildKeepsWhatItsKeyNeeds(t *testing.T) {
 		return err
 	})
 }
+
+func TestCountOfALongListTakesSeveralEntries(t *testing.T) {
+	t.Parallel()
+	f := newFamily(t)
+	f.finishWork()
+	f.lines("cancel job=p exec=x", "finish job=c exec=c0-0000 as=canceled", "finish job=c exec=c0-0001 as=canceled")
+	f.finishWork()
+	f.lines("redrive job=p exec=x", "children job=p exec=x of=c", "await job=p exec=x for=children")
+	if l := f.list(); l.Counted {
+		t.Errorf("one entry has counted {%v}", l)
+	}
+	f.finishWork()
+	if l := f.list(); !l.Counted || l.Failed != uint64(f.size) {
+		t.Errorf("the list is {%v}", l)
+	}
+}
+
+func TestNoChildIsBornIntoAJobThatRunsOnEveryNode(t *testing.T) {
+	t.Parallel()
+	f := newFamily(t)
+	born := f.list().Own
+	f.lines("put job=c every=yes")
+	f.finishWork()
+	if l := f.list(); l.Own != born || l.Refused != uint64(f.size)-born {
+		t.Errorf("%d children were born before the edit, and the list is {%v}", born, l)
+	}
+}
+
+// A damaged backup may count members that do not exist.
+func TestListWithAWrongNumberOfOthersComesToRest(t *testing.T) {
+	t.Parallel()
+	f := family{player: &player{scenario: newScenario(t, 1), now: 1}}
+	f.lines("node id=a inc=1 room=10", "level to=10", "put job=p", "put job=c", "trigger job=p id=x", "children job=p exec=x of=c are=c1", "finish job=p exec=x as=failed")
+	l := f.list()
+	l.Others = 3
+	tx := f.f.st.Begin()
+	if err := cmp.Or(tx.PutChildList(f.execution("c", "c1").ChildOf, l), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	f.lines("prune job=p before=100")
+	if l := f.list(); l.Parent != "" || l.Others > 0 || l.DueAt != never {
+		t.Errorf("the list is {%v}", l)
+	}
+}
