@@ -474,3 +474,26 @@ func TestListWithAWrongNumberOfOthersComesToRest(t *testing.T) {
 		t.Errorf("the list is {%v}", l)
 	}
 }
+
+func TestResultThatMayWakeAParentIsAwaited(t *testing.T) {
+	t.Parallel()
+	f := family{player: &player{scenario: newScenario(t, 1), now: 1}}
+	f.lines("node id=a inc=1 room=10", "level to=10", "put job=p", "put job=c parallel=5", "trigger job=p id=x",
+		"children job=p exec=x of=c are=c1,c2", "await job=p exec=x for=children")
+	tokenOf := func(exec string) uint64 { return f.execution("c", exec).Token }
+	for _, c := range []struct {
+		what, exec string
+		token      uint64
+		isAwaited  bool
+	}{
+		{"the child that the list watches", "c1", tokenOf("c1"), true},
+		{"a later child", "c2", tokenOf("c2"), false},
+		{"an attempt that is over", "c2", tokenOf("c2") + 1, true},
+		{"an execution that is gone", "c3", 1, true},
+	} {
+		finish := &command.Finish{Job: "c", Execution: c.exec, Token: c.token, Status: store.Status_STATUS_SUCCEEDED}
+		if f.f.NothingWaitsFor([]*command.Command{{Now: second, Body: &command.Command_Finish{Finish: finish}}}) == c.isAwaited {
+			t.Errorf("%s: is awaited: %t", c.what, !c.isAwaited)
+		}
+	}
+}
