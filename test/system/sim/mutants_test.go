@@ -36,7 +36,7 @@ var mutants = []mutant{
 	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range c.Runs {\n\t\tif s.reachedMaxRuns", "for _, run := range c.Runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif s.reachedMaxRuns", nil, 1},
 	{"an attempt is run twice", "handler.go", "return call.run(h)",
 		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h)\n\t\t}\n\t\treturn call.run(h)", nil, 1},
-	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.reportRetry(job, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.reportRetry(job, c.Execution, x)", nil, 1},
+	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.reportRetry(job, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.reportRetry(job, c.Execution, x)", nil, 3},
 	{"a stale token is accepted", "raftfsm/internal/machine/finish_attempt.go", "x.Wait == onNode && x.Token == token", "x.Wait == onNode", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
 	{"Sync does not wait", "chronos.go", "return s.commits.Sync(ctx)", "return nil", []string{"-nodes", "3"}, 0},
