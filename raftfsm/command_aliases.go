@@ -101,6 +101,8 @@ type (
 	AddChildren = command.AddChildren
 	// AdvanceChildren continues the work on a list of children.
 	AdvanceChildren = command.AdvanceChildren
+	// OpenCall says that items of a job have waited long enough for others to share their call.
+	OpenCall = command.OpenCall
 	// ErasedUnborn are the triggers of a group in one part of a list of children.
 	ErasedUnborn = command.ErasedUnborn
 	// KeepPayload gives an execution the payload with which it has begun its checkpoint.
@@ -233,6 +235,7 @@ type (
 	Command_TimeOut         = command.Command_TimeOut
 	Command_AddChildren     = command.Command_AddChildren
 	Command_AdvanceChildren = command.Command_AdvanceChildren
+	Command_OpenCall        = command.Command_OpenCall
 )
 
 // Code says whether a command was carried out, and if not, why.

@@ -91,6 +91,7 @@ const (
 	DueExpiry DueKind = 7 // a waiting execution expires
 	// From feature level 10 on.
 	DueChildren DueKind = 8 // a list of children has work left: see ChildListEntry
+	DueCall     DueKind = 9 // items of a job have waited long enough for others to share their call
 )
 
 var errKey = errors.New("malformed key")

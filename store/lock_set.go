@@ -161,6 +161,7 @@ func ActiveOf(x *Execution) *Active {
 		a.Node = x.Node
 		a.Incarnation = x.Incarnation
 		a.Token = x.Token
+		a.Call = x.Call
 	}
 	if x.LockMode != LockMode_LOCK_MODE_NONE {
 		a.Standby = x.Standby > 0

@@ -14,6 +14,12 @@ type (
 	// Definition is a job as the program put it: everything that a version keeps.
 	// Durations are nanoseconds, times are nanoseconds since the Unix epoch.
 	Definition = record.Definition
+	// Batch says how the items of a job share calls.
+	Batch = record.Batch
+	// CallFailure is what an item keeps of a call that has failed as a whole.
+	CallFailure = record.CallFailure
+	// GroupCall counts the items that a group has in one call, beyond the first.
+	GroupCall = record.GroupCall
 	// Failing counts the attempts of one handler that have failed in a row on a node.
 	Failing = record.Failing
 	// JobLimit is how many attempts of a job a node takes, because it has no memory for more.
@@ -327,6 +333,7 @@ const (
 // The values of Wait.
 const (
 	Wait_WAIT_NONE     = record.Wait_WAIT_NONE
+	Wait_WAIT_CALL     = record.Wait_WAIT_CALL
 	Wait_WAIT_GROUP    = record.Wait_WAIT_GROUP
 	Wait_WAIT_ROOM     = record.Wait_WAIT_ROOM
 	Wait_WAIT_INSTANT  = record.Wait_WAIT_INSTANT

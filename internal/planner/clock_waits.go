@@ -54,10 +54,10 @@ func (p *Planner) shortenWaitsIfLogIsAhead() {
 }
 
 // waitsBegunAfter calls fn for each due entry with which an execution waits for its next attempt (DueReady)
-// or its deadline, or a list of children for further work, if that wait began after the given time.
+// or its deadline, or a list of children or a call for further work, if that wait began after the given time.
 func waitsBegunAfter(r *store.Reader, after int64, fn func(e store.DueEntry, began int64)) error {
 	return r.Due(after, func(e store.DueEntry) (more bool, _ error) {
-		if e.Kind == store.DueChildren {
+		if e.Kind == store.DueChildren || e.Kind == store.DueCall {
 			fn(e, e.At)
 		}
 		if e.Kind != store.DueReady && e.Kind != store.DueDeadline {

@@ -138,7 +138,7 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 		p.agenda.revisitAt(e, t.now+fullDiskDelay) // so that it does not block the jobs that do run
 		return nil
 	}
-	if earliest := earliestCommitTime(e.DueEntry); earliest > t.now {
+	if earliest := earliestCommitTime(e.DueEntry); earliest > t.now && !p.isEarlyCall(e, t.now) {
 		p.agenda.revisitAt(e, earliest)
 		return nil
 	}
@@ -153,6 +153,11 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 		}
 	}
 	return p.commandFor(r, e, t)
+}
+
+// isEarlyCall reports whether shortenWaits has asked for the timer of a call, which a wrong clock has put beyond the look-ahead.
+func (p *Planner) isEarlyCall(e task, now int64) bool {
+	return e.Kind == store.DueCall && e.At > now+int64(p.cfg.LookAhead)+clockSlack
 }
 
 // waitsForRoom reports whether a full disk holds the command for a due entry. A full state holds only those that add executions.
@@ -190,6 +195,8 @@ func earliestCommitTime(e store.DueEntry) int64 {
 	switch e.Kind {
 	case store.DueResume, store.DueRate:
 		return e.At // committed ahead, it would end the pause or the rate limit too early
+	case store.DueCall:
+		return e.At // until then, further items may join the call
 	case store.DueTrigger:
 		return e.At // until then, the trigger may still be moved or canceled
 	case store.DueDeadline, store.DueExpiry:
@@ -225,6 +232,8 @@ func (p *Planner) commandFor(r *store.Reader, e task, t present) *raftfsm.Comman
 		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Expiry: true}}
 	case store.DueChildren:
 		cmd.Body = &raftfsm.Command_AdvanceChildren{AdvanceChildren: &raftfsm.AdvanceChildren{List: store.ChildListOf(e.DueEntry)}}
+	case store.DueCall:
+		cmd.Body = &raftfsm.Command_OpenCall{OpenCall: &raftfsm.OpenCall{Job: e.Job, At: e.At}}
 	case store.DueTrigger: // a trigger that was made for a later time
 		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
 	}

@@ -210,6 +210,7 @@ type Command struct {
 	//	*Command_TimeOut
 	//	*Command_AddChildren
 	//	*Command_AdvanceChildren
+	//	*Command_OpenCall
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -814,6 +815,15 @@ func (x *Command) GetAdvanceChildren() *AdvanceChildren {
 	return nil
 }
 
+func (x *Command) GetOpenCall() *OpenCall {
+	if x != nil {
+		if x, ok := x.Body.(*Command_OpenCall); ok {
+			return x.OpenCall
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -1046,6 +1056,10 @@ type Command_AdvanceChildren struct {
 	AdvanceChildren *AdvanceChildren `protobuf:"bytes,233,opt,name=advance_children,json=advanceChildren,proto3,oneof"`
 }
 
+type Command_OpenCall struct {
+	OpenCall *OpenCall `protobuf:"bytes,240,opt,name=open_call,json=openCall,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1159,6 +1173,8 @@ func (*Command_TimeOut) isCommand_Body() {}
 func (*Command_AddChildren) isCommand_Body() {}
 
 func (*Command_AdvanceChildren) isCommand_Body() {}
+
+func (*Command_OpenCall) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -3009,6 +3025,10 @@ type Finish struct {
 	ContinuedFrom string                 `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // execution key of the previous success that the handler has got; "0" = none, "" = it has not asked. From feature level 10 on
 	Awaited       store.Awaited          `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // with sleep: what ends the sleep before retry_at. From feature level 10 on
 	AwaitedName   string                 `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
+	// Of an item of a call. From feature level 10 on.
+	CallSize      uint32             `protobuf:"varint,380,opt,name=call_size,json=callSize,proto3" json:"call_size,omitempty"` // how many items the handler has got
+	Spared        bool               `protobuf:"varint,381,opt,name=spared,proto3" json:"spared,omitempty"`                     // the failure does not count
+	CallFailure   *store.CallFailure `protobuf:"bytes,382,opt,name=call_failure,json=callFailure,proto3" json:"call_failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3225,6 +3245,27 @@ func (x *Finish) GetAwaitedName() string {
 	return ""
 }
 
+func (x *Finish) GetCallSize() uint32 {
+	if x != nil {
+		return x.CallSize
+	}
+	return 0
+}
+
+func (x *Finish) GetSpared() bool {
+	if x != nil {
+		return x.Spared
+	}
+	return false
+}
+
+func (x *Finish) GetCallFailure() *store.CallFailure {
+	if x != nil {
+		return x.CallFailure
+	}
+	return nil
+}
+
 // HandBack answers for an attempt that its node will not finish, or was asked to requeue.
 type HandBack struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3350,9 +3391,10 @@ type Open struct {
 	Handlers      []string               `protobuf:"bytes,3,rep,name=handlers,proto3" json:"handlers,omitempty"`
 	Capacity      int64                  `protobuf:"varint,4,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	Features      uint32                 `protobuf:"varint,5,opt,name=features,proto3" json:"features,omitempty"`
-	Addr          string                 `protobuf:"bytes,6,opt,name=addr,proto3" json:"addr,omitempty"`     // where it is, "" without a cluster
-	Labels        []*store.Label         `protobuf:"bytes,7,rep,name=labels,proto3" json:"labels,omitempty"` // sorted by key; from feature level 2 on
-	Lease         int64                  `protobuf:"varint,8,opt,name=lease,proto3" json:"lease,omitempty"`  // as in Session
+	Addr          string                 `protobuf:"bytes,6,opt,name=addr,proto3" json:"addr,omitempty"`                                        // where it is, "" without a cluster
+	Labels        []*store.Label         `protobuf:"bytes,7,rep,name=labels,proto3" json:"labels,omitempty"`                                    // sorted by key; from feature level 2 on
+	Lease         int64                  `protobuf:"varint,8,opt,name=lease,proto3" json:"lease,omitempty"`                                     // as in Session
+	BatchHandlers []string               `protobuf:"bytes,9,rep,name=batch_handlers,json=batchHandlers,proto3" json:"batch_handlers,omitempty"` // as in Session
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3441,6 +3483,13 @@ func (x *Open) GetLease() int64 {
 		return x.Lease
 	}
 	return 0
+}
+
+func (x *Open) GetBatchHandlers() []string {
+	if x != nil {
+		return x.BatchHandlers
+	}
+	return nil
 }
 
 // Resolve recovers the attempts of earlier incarnations of a node, in bounded steps.
@@ -6167,6 +6216,59 @@ func (x *AddChildren) GetLast() bool {
 	return false
 }
 
+// OpenCall says that items of a job have waited long enough for others to share their call. From feature level 10 on.
+type OpenCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"` // compare and swap on schedule.call_at
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenCall) Reset() {
+	*x = OpenCall{}
+	mi := &file_raftfsm_command_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenCall) ProtoMessage() {}
+
+func (x *OpenCall) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenCall.ProtoReflect.Descriptor instead.
+func (*OpenCall) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *OpenCall) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *OpenCall) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
 // AdvanceChildren continues the work on a list of children. From feature level 10 on.
 type AdvanceChildren struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6177,7 +6279,7 @@ type AdvanceChildren struct {
 
 func (x *AdvanceChildren) Reset() {
 	*x = AdvanceChildren{}
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6189,7 +6291,7 @@ func (x *AdvanceChildren) String() string {
 func (*AdvanceChildren) ProtoMessage() {}
 
 func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6202,7 +6304,7 @@ func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceChildren.ProtoReflect.Descriptor instead.
 func (*AdvanceChildren) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AdvanceChildren) GetList() uint64 {
@@ -6221,7 +6323,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6335,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6348,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
 }
 
 // Result is the answer to one command.
@@ -6268,7 +6370,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6280,7 +6382,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6293,7 +6395,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Result) GetCode() Code {
@@ -6377,7 +6479,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6389,7 +6491,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6402,7 +6504,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -6434,7 +6536,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6446,7 +6548,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6459,7 +6561,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -6518,7 +6620,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6530,7 +6632,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6543,7 +6645,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -6601,7 +6703,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6613,7 +6715,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6626,7 +6728,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -6723,7 +6825,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[72]
+	mi := &file_raftfsm_command_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6735,7 +6837,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[72]
+	mi := &file_raftfsm_command_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6748,7 +6850,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{72}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Heard) GetNode() string {
@@ -6813,7 +6915,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x93\x1d\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd1\x1d\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -6884,7 +6986,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06signal\x18\xe6\x01 \x01(\v2\x1a.chronos.raftfsm.v1.SignalH\x00R\x06signal\x129\n" +
 	"\btime_out\x18\xe7\x01 \x01(\v2\x1b.chronos.raftfsm.v1.TimeOutH\x00R\atimeOut\x12E\n" +
 	"\fadd_children\x18\xe8\x01 \x01(\v2\x1f.chronos.raftfsm.v1.AddChildrenH\x00R\vaddChildren\x12Q\n" +
-	"\x10advance_children\x18\xe9\x01 \x01(\v2#.chronos.raftfsm.v1.AdvanceChildrenH\x00R\x0fadvanceChildrenB\x06\n" +
+	"\x10advance_children\x18\xe9\x01 \x01(\v2#.chronos.raftfsm.v1.AdvanceChildrenH\x00R\x0fadvanceChildren\x12<\n" +
+	"\topen_call\x18\xf0\x01 \x01(\v2\x1c.chronos.raftfsm.v1.OpenCallH\x00R\bopenCallB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -7048,7 +7151,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
 	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\x12*\n" +
-	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xaa\x06\n" +
+	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xa4\a\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -7078,7 +7181,10 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"standbyFor\x12&\n" +
 	"\x0econtinued_from\x18\xca\x02 \x01(\tR\rcontinuedFrom\x124\n" +
 	"\aawaited\x18\xf2\x02 \x01(\x0e2\x19.chronos.store.v1.AwaitedR\aawaited\x12\"\n" +
-	"\fawaited_name\x18\xf3\x02 \x01(\tR\vawaitedName\"\xfd\x01\n" +
+	"\fawaited_name\x18\xf3\x02 \x01(\tR\vawaitedName\x12\x1c\n" +
+	"\tcall_size\x18\xfc\x02 \x01(\rR\bcallSize\x12\x17\n" +
+	"\x06spared\x18\xfd\x02 \x01(\bR\x06spared\x12A\n" +
+	"\fcall_failure\x18\xfe\x02 \x01(\v2\x1d.chronos.store.v1.CallFailureR\vcallFailure\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -7091,7 +7197,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06output\x18\b \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\t \x01(\bR\ttruncated\x12\x10\n" +
 	"\x03log\x18\n" +
-	" \x01(\fR\x03log\"\xeb\x01\n" +
+	" \x01(\fR\x03log\"\x92\x02\n" +
 	"\x04Open\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1a\n" +
@@ -7100,7 +7206,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bfeatures\x18\x05 \x01(\rR\bfeatures\x12\x12\n" +
 	"\x04addr\x18\x06 \x01(\tR\x04addr\x12/\n" +
 	"\x06labels\x18\a \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12\x14\n" +
-	"\x05lease\x18\b \x01(\x03R\x05lease\"\x8e\x01\n" +
+	"\x05lease\x18\b \x01(\x03R\x05lease\x12%\n" +
+	"\x0ebatch_handlers\x18\t \x03(\tR\rbatchHandlers\"\x8e\x01\n" +
 	"\aResolve\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -7303,7 +7410,10 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\tchild_job\x18\x05 \x01(\tR\bchildJob\x12\x12\n" +
 	"\x04part\x18\x06 \x01(\rR\x04part\x12\x1a\n" +
 	"\btriggers\x18\a \x01(\fR\btriggers\x12\x12\n" +
-	"\x04last\x18\b \x01(\bR\x04last\"%\n" +
+	"\x04last\x18\b \x01(\bR\x04last\",\n" +
+	"\bOpenCall\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x03R\x02at\"%\n" +
 	"\x0fAdvanceChildren\x12\x12\n" +
 	"\x04list\x18\x01 \x01(\x04R\x04list\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
@@ -7384,201 +7494,205 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_raftfsm_command_proto_goTypes = []any{
-	(Code)(0),                // 0: chronos.raftfsm.v1.Code
-	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
-	(*Command)(nil),          // 2: chronos.raftfsm.v1.Command
-	(*Span)(nil),             // 3: chronos.raftfsm.v1.Span
-	(*Put)(nil),              // 4: chronos.raftfsm.v1.Put
-	(*LeftOut)(nil),          // 5: chronos.raftfsm.v1.LeftOut
-	(*Delete)(nil),           // 6: chronos.raftfsm.v1.Delete
-	(*Pause)(nil),            // 7: chronos.raftfsm.v1.Pause
-	(*Resume)(nil),           // 8: chronos.raftfsm.v1.Resume
-	(*Fire)(nil),             // 9: chronos.raftfsm.v1.Fire
-	(*Run)(nil),              // 10: chronos.raftfsm.v1.Run
-	(*Trigger)(nil),          // 11: chronos.raftfsm.v1.Trigger
-	(*PauseGroup)(nil),       // 12: chronos.raftfsm.v1.PauseGroup
-	(*ResumeGroup)(nil),      // 13: chronos.raftfsm.v1.ResumeGroup
-	(*ScheduleGroup)(nil),    // 14: chronos.raftfsm.v1.ScheduleGroup
-	(*UnscheduleGroup)(nil),  // 15: chronos.raftfsm.v1.UnscheduleGroup
-	(*Dismiss)(nil),          // 16: chronos.raftfsm.v1.Dismiss
-	(*RetryNow)(nil),         // 17: chronos.raftfsm.v1.RetryNow
-	(*StartTriggers)(nil),    // 18: chronos.raftfsm.v1.StartTriggers
-	(*MoveTrigger)(nil),      // 19: chronos.raftfsm.v1.MoveTrigger
-	(*SkipRun)(nil),          // 20: chronos.raftfsm.v1.SkipRun
-	(*CheckRate)(nil),        // 21: chronos.raftfsm.v1.CheckRate
-	(*Backfill)(nil),         // 22: chronos.raftfsm.v1.Backfill
-	(*CancelBackfill)(nil),   // 23: chronos.raftfsm.v1.CancelBackfill
-	(*Cancel)(nil),           // 24: chronos.raftfsm.v1.Cancel
-	(*Finish)(nil),           // 25: chronos.raftfsm.v1.Finish
-	(*HandBack)(nil),         // 26: chronos.raftfsm.v1.HandBack
-	(*Open)(nil),             // 27: chronos.raftfsm.v1.Open
-	(*Resolve)(nil),          // 28: chronos.raftfsm.v1.Resolve
-	(*Expire)(nil),           // 29: chronos.raftfsm.v1.Expire
-	(*Raise)(nil),            // 30: chronos.raftfsm.v1.Raise
-	(*Hold)(nil),             // 31: chronos.raftfsm.v1.Hold
-	(*LimitJobs)(nil),        // 32: chronos.raftfsm.v1.LimitJobs
-	(*Acquire)(nil),          // 33: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),          // 34: chronos.raftfsm.v1.Release
-	(*Forget)(nil),           // 35: chronos.raftfsm.v1.Forget
-	(*Load)(nil),             // 36: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),      // 37: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),           // 38: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 39: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 40: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 41: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 42: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 43: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 44: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 45: chronos.raftfsm.v1.Prune
-	(*PruneExpired)(nil),     // 46: chronos.raftfsm.v1.PruneExpired
-	(*Shed)(nil),             // 47: chronos.raftfsm.v1.Shed
-	(*BeginErasure)(nil),     // 48: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),            // 49: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),    // 50: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedUnborn)(nil),     // 51: chronos.raftfsm.v1.ErasedUnborn
-	(*ErasedParent)(nil),     // 52: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 53: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 54: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 55: chronos.raftfsm.v1.Redrive
-	(*MakeUp)(nil),           // 56: chronos.raftfsm.v1.MakeUp
-	(*KeepPayload)(nil),      // 57: chronos.raftfsm.v1.KeepPayload
-	(*DropResults)(nil),      // 58: chronos.raftfsm.v1.DropResults
-	(*NoteRetention)(nil),    // 59: chronos.raftfsm.v1.NoteRetention
-	(*Guard)(nil),            // 60: chronos.raftfsm.v1.Guard
-	(*Fence)(nil),            // 61: chronos.raftfsm.v1.Fence
-	(*Receipt)(nil),          // 62: chronos.raftfsm.v1.Receipt
-	(*Signal)(nil),           // 63: chronos.raftfsm.v1.Signal
-	(*TimeOut)(nil),          // 64: chronos.raftfsm.v1.TimeOut
-	(*AddChildren)(nil),      // 65: chronos.raftfsm.v1.AddChildren
-	(*AdvanceChildren)(nil),  // 66: chronos.raftfsm.v1.AdvanceChildren
-	(*Barrier)(nil),          // 67: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 68: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 69: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 70: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),             // 71: chronos.raftfsm.v1.Disk
-	(*Report)(nil),           // 72: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 73: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 74: chronos.store.v1.Notable
-	(store.Status)(0),        // 75: chronos.store.v1.Status
-	(store.Reason)(0),        // 76: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 77: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 78: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 79: chronos.store.v1.Trace
-	(*store.Timing)(nil),     // 80: chronos.store.v1.Timing
-	(*store.Progress)(nil),   // 81: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 82: chronos.store.v1.Retry
-	(store.Awaited)(0),       // 83: chronos.store.v1.Awaited
-	(*store.Label)(nil),      // 84: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 85: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 86: chronos.store.v1.AttemptLog
-	(*store.Retention)(nil),  // 87: chronos.store.v1.Retention
+	(Code)(0),                 // 0: chronos.raftfsm.v1.Code
+	(*Batch)(nil),             // 1: chronos.raftfsm.v1.Batch
+	(*Command)(nil),           // 2: chronos.raftfsm.v1.Command
+	(*Span)(nil),              // 3: chronos.raftfsm.v1.Span
+	(*Put)(nil),               // 4: chronos.raftfsm.v1.Put
+	(*LeftOut)(nil),           // 5: chronos.raftfsm.v1.LeftOut
+	(*Delete)(nil),            // 6: chronos.raftfsm.v1.Delete
+	(*Pause)(nil),             // 7: chronos.raftfsm.v1.Pause
+	(*Resume)(nil),            // 8: chronos.raftfsm.v1.Resume
+	(*Fire)(nil),              // 9: chronos.raftfsm.v1.Fire
+	(*Run)(nil),               // 10: chronos.raftfsm.v1.Run
+	(*Trigger)(nil),           // 11: chronos.raftfsm.v1.Trigger
+	(*PauseGroup)(nil),        // 12: chronos.raftfsm.v1.PauseGroup
+	(*ResumeGroup)(nil),       // 13: chronos.raftfsm.v1.ResumeGroup
+	(*ScheduleGroup)(nil),     // 14: chronos.raftfsm.v1.ScheduleGroup
+	(*UnscheduleGroup)(nil),   // 15: chronos.raftfsm.v1.UnscheduleGroup
+	(*Dismiss)(nil),           // 16: chronos.raftfsm.v1.Dismiss
+	(*RetryNow)(nil),          // 17: chronos.raftfsm.v1.RetryNow
+	(*StartTriggers)(nil),     // 18: chronos.raftfsm.v1.StartTriggers
+	(*MoveTrigger)(nil),       // 19: chronos.raftfsm.v1.MoveTrigger
+	(*SkipRun)(nil),           // 20: chronos.raftfsm.v1.SkipRun
+	(*CheckRate)(nil),         // 21: chronos.raftfsm.v1.CheckRate
+	(*Backfill)(nil),          // 22: chronos.raftfsm.v1.Backfill
+	(*CancelBackfill)(nil),    // 23: chronos.raftfsm.v1.CancelBackfill
+	(*Cancel)(nil),            // 24: chronos.raftfsm.v1.Cancel
+	(*Finish)(nil),            // 25: chronos.raftfsm.v1.Finish
+	(*HandBack)(nil),          // 26: chronos.raftfsm.v1.HandBack
+	(*Open)(nil),              // 27: chronos.raftfsm.v1.Open
+	(*Resolve)(nil),           // 28: chronos.raftfsm.v1.Resolve
+	(*Expire)(nil),            // 29: chronos.raftfsm.v1.Expire
+	(*Raise)(nil),             // 30: chronos.raftfsm.v1.Raise
+	(*Hold)(nil),              // 31: chronos.raftfsm.v1.Hold
+	(*LimitJobs)(nil),         // 32: chronos.raftfsm.v1.LimitJobs
+	(*Acquire)(nil),           // 33: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),           // 34: chronos.raftfsm.v1.Release
+	(*Forget)(nil),            // 35: chronos.raftfsm.v1.Forget
+	(*Load)(nil),              // 36: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),       // 37: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),            // 38: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),     // 39: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),       // 40: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),            // 41: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),             // 42: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),          // 43: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),      // 44: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),             // 45: chronos.raftfsm.v1.Prune
+	(*PruneExpired)(nil),      // 46: chronos.raftfsm.v1.PruneExpired
+	(*Shed)(nil),              // 47: chronos.raftfsm.v1.Shed
+	(*BeginErasure)(nil),      // 48: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),             // 49: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),     // 50: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedUnborn)(nil),      // 51: chronos.raftfsm.v1.ErasedUnborn
+	(*ErasedParent)(nil),      // 52: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),        // 53: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),    // 54: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),           // 55: chronos.raftfsm.v1.Redrive
+	(*MakeUp)(nil),            // 56: chronos.raftfsm.v1.MakeUp
+	(*KeepPayload)(nil),       // 57: chronos.raftfsm.v1.KeepPayload
+	(*DropResults)(nil),       // 58: chronos.raftfsm.v1.DropResults
+	(*NoteRetention)(nil),     // 59: chronos.raftfsm.v1.NoteRetention
+	(*Guard)(nil),             // 60: chronos.raftfsm.v1.Guard
+	(*Fence)(nil),             // 61: chronos.raftfsm.v1.Fence
+	(*Receipt)(nil),           // 62: chronos.raftfsm.v1.Receipt
+	(*Signal)(nil),            // 63: chronos.raftfsm.v1.Signal
+	(*TimeOut)(nil),           // 64: chronos.raftfsm.v1.TimeOut
+	(*AddChildren)(nil),       // 65: chronos.raftfsm.v1.AddChildren
+	(*OpenCall)(nil),          // 66: chronos.raftfsm.v1.OpenCall
+	(*AdvanceChildren)(nil),   // 67: chronos.raftfsm.v1.AdvanceChildren
+	(*Barrier)(nil),           // 68: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),            // 69: chronos.raftfsm.v1.Result
+	(*Mark)(nil),              // 70: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),              // 71: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),              // 72: chronos.raftfsm.v1.Disk
+	(*Report)(nil),            // 73: chronos.raftfsm.v1.Report
+	(*Heard)(nil),             // 74: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),     // 75: chronos.store.v1.Notable
+	(store.Status)(0),         // 76: chronos.store.v1.Status
+	(store.Reason)(0),         // 77: chronos.store.v1.Reason
+	(*store.Definition)(nil),  // 78: chronos.store.v1.Definition
+	(store.Overlap)(0),        // 79: chronos.store.v1.Overlap
+	(*store.Trace)(nil),       // 80: chronos.store.v1.Trace
+	(*store.Timing)(nil),      // 81: chronos.store.v1.Timing
+	(*store.Progress)(nil),    // 82: chronos.store.v1.Progress
+	(*store.Retry)(nil),       // 83: chronos.store.v1.Retry
+	(store.Awaited)(0),        // 84: chronos.store.v1.Awaited
+	(*store.CallFailure)(nil), // 85: chronos.store.v1.CallFailure
+	(*store.Label)(nil),       // 86: chronos.store.v1.Label
+	(*store.JobLimit)(nil),    // 87: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil),  // 88: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),   // 89: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
-	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	74, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
-	60, // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
-	4,  // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
-	6,  // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
-	7,  // 5: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
-	8,  // 6: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
-	9,  // 7: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
-	11, // 8: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	22, // 9: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	24, // 10: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	25, // 11: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	26, // 12: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	27, // 13: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	28, // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	42, // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	45, // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	55, // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	67, // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	29, // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	33, // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	34, // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	30, // 22: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	36, // 23: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	41, // 24: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	37, // 25: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	35, // 26: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	31, // 27: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	18, // 28: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	19, // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	20, // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	21, // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	53, // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	54, // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	39, // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	40, // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	46, // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	23, // 37: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	43, // 38: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	44, // 39: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	17, // 40: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
-	12, // 41: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
-	13, // 42: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	48, // 43: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	49, // 44: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	32, // 45: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
-	14, // 46: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
-	15, // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
-	16, // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
-	47, // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	56, // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
-	57, // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	58, // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	59, // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
-	61, // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
-	62, // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
-	63, // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
-	64, // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
-	65, // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
-	66, // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
-	75, // 60: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	76, // 61: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	77, // 62: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 63: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	5,  // 64: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 65: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 66: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 67: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	10, // 68: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	78, // 69: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	79, // 70: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	80, // 71: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 72: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	5,  // 73: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,  // 74: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	78, // 75: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	75, // 76: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	81, // 77: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	82, // 78: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	83, // 79: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
-	84, // 80: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	85, // 81: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	38, // 82: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	76, // 83: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	52, // 84: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	50, // 85: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	51, // 86: chronos.raftfsm.v1.Erase.unborn:type_name -> chronos.raftfsm.v1.ErasedUnborn
-	81, // 87: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	86, // 88: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	87, // 89: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
-	87, // 90: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
-	0,  // 91: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	75, // 92: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	69, // 93: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	71, // 94: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	73, // 95: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	69, // 96: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	71, // 97: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	2,   // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
+	75,  // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	60,  // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
+	4,   // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
+	6,   // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
+	7,   // 5: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
+	8,   // 6: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
+	9,   // 7: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
+	11,  // 8: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
+	22,  // 9: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	24,  // 10: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	25,  // 11: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	26,  // 12: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	27,  // 13: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	28,  // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	42,  // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	45,  // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	55,  // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	68,  // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	29,  // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	33,  // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	34,  // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	30,  // 22: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	36,  // 23: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	41,  // 24: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	37,  // 25: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	35,  // 26: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	31,  // 27: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	18,  // 28: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	19,  // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	20,  // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	21,  // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	53,  // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	54,  // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	39,  // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	40,  // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	46,  // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	23,  // 37: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	43,  // 38: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	44,  // 39: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	17,  // 40: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	12,  // 41: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	13,  // 42: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	48,  // 43: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	49,  // 44: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	32,  // 45: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	14,  // 46: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
+	15,  // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
+	16,  // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
+	47,  // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
+	56,  // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	57,  // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	58,  // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	59,  // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
+	61,  // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
+	62,  // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
+	63,  // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
+	64,  // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
+	65,  // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
+	67,  // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
+	66,  // 60: chronos.raftfsm.v1.Command.open_call:type_name -> chronos.raftfsm.v1.OpenCall
+	76,  // 61: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	77,  // 62: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	78,  // 63: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,   // 64: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	5,   // 65: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,   // 66: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,   // 67: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,   // 68: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10,  // 69: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	79,  // 70: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	80,  // 71: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	81,  // 72: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,   // 73: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,   // 74: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,   // 75: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	79,  // 76: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	76,  // 77: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	82,  // 78: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	83,  // 79: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	84,  // 80: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
+	85,  // 81: chronos.raftfsm.v1.Finish.call_failure:type_name -> chronos.store.v1.CallFailure
+	86,  // 82: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	87,  // 83: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	38,  // 84: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	77,  // 85: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	52,  // 86: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	50,  // 87: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	51,  // 88: chronos.raftfsm.v1.Erase.unborn:type_name -> chronos.raftfsm.v1.ErasedUnborn
+	82,  // 89: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	88,  // 90: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	89,  // 91: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	89,  // 92: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,   // 93: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	76,  // 94: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	70,  // 95: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	72,  // 96: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	74,  // 97: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	70,  // 98: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	72,  // 99: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	100, // [100:100] is the sub-list for method output_type
+	100, // [100:100] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -7644,6 +7758,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_TimeOut)(nil),
 		(*Command_AddChildren)(nil),
 		(*Command_AdvanceChildren)(nil),
+		(*Command_OpenCall)(nil),
 	}
 	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
@@ -7663,7 +7778,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -94,6 +94,7 @@ type Holding struct {
 	Incarnation     uint64
 	Token           uint64
 	Reason          store.Reason
+	IsErased        bool // of a revoked attempt: its execution is being erased
 }
 
 // ChangeKind says what happened to a job or an execution.

@@ -18,6 +18,8 @@ type activeIndex struct {
 	bound    map[jobOnNode]int    // entries without a group that are bound to a node; under anyNode, the sum for the job
 	standbys map[jobOnNode]int    // attempts on standby
 	startBounds
+
+	itemsOfCall map[uint64]int // attempts on nodes, by the number of their call
 }
 
 // attemptsByJob has the node of each assigned execution, by job and key.
@@ -27,20 +29,24 @@ type attemptsByJob map[string]map[string]assignee
 type assignee struct {
 	node        string
 	incarnation uint64
+	call        uint64
 	listing     *store.Active // nil unless the attempt has a lock mode
 }
 
 func assigneeOf(a *store.Active) assignee {
 	if a.LockMode == noLockMode {
-		return assignee{a.Node, a.Incarnation, nil}
+		return assignee{a.Node, a.Incarnation, a.Call, nil}
 	}
-	return assignee{a.Node, a.Incarnation, a}
+	return assignee{a.Node, a.Incarnation, a.Call, a}
 }
 
 type jobOnNode struct{ job, node string }
 
 func newActiveIndex() activeIndex {
-	return activeIndex{attempts: attemptsByJob{}, excluder: map[jobOnNode]string{}, bound: map[jobOnNode]int{}, standbys: map[jobOnNode]int{}}
+	return activeIndex{
+		attempts: attemptsByJob{}, excluder: map[jobOnNode]string{}, bound: map[jobOnNode]int{}, standbys: map[jobOnNode]int{},
+		itemsOfCall: map[uint64]int{},
+	}
 }
 
 // read adds an entry that the store has.
@@ -57,6 +63,9 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 	}
 	x.attempts[job][exec] = assigneeOf(a)
 	x.noteStart(a)
+	if a.Call != 0 {
+		x.itemsOfCall[a.Call]++
+	}
 	if a.Standby {
 		x.standbys[jobOnNode{job, a.Node}]++
 	}
@@ -169,7 +178,7 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 		e.forgetAttempt(job, exec)
 		return nil
 	}
-	e.recountAttempt(job.id, exec, a.Node)
+	e.recountAttempt(job.id, exec, assigneeOf(a))
 	e.countStandby(job, e.m.attempts[job.id][exec].listing, -1)
 	e.countStandby(job, a, +1)
 	e.m.noteStart(a)
@@ -191,7 +200,7 @@ func (e *entry) noteUnlisted(job *jobState, exec string) error {
 
 // forgetAttempt notes that an execution is on no node.
 func (e *entry) forgetAttempt(job *jobState, exec string) {
-	e.recountAttempt(job.id, exec, "")
+	e.recountAttempt(job.id, exec, assignee{})
 	ofJob := e.m.attempts[job.id]
 	e.countStandby(job, ofJob[exec].listing, -1)
 	if _, assigned := ofJob[exec]; assigned && len(ofJob) == 1 {

@@ -24,6 +24,10 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 	if e.pauseHolds(job, x) {
 		return e.waitForResume(job, exec, x)
 	}
+	if sharesCalls(job.definition(), x) {
+		return e.waitForCall(job, exec, x)
+	}
+	x.CallAt = never
 	if e.beginsInOwnQueue(job, exec, x) {
 		return e.waitInOwnQueue(job, exec, x)
 	}
@@ -131,6 +135,23 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 			return e.waitForOthers(job, exec, x)
 		}
 	}
+	if sharesCalls(job.definition(), x) && e.takesCalls(node, job.definition()) {
+		return e.assignCall(job, ledgerRecord{exec, x}, node)
+	}
+	x.Call = 0
+	x.CallSize = 0
+	if err := e.countStartForRate(job, x); err != nil {
+		return err
+	}
+	if err := e.countStartForGroupRate(job, x); err != nil {
+		return err
+	}
+	return e.beginAttempt(job, exec, x, node, exclusive)
+}
+
+// beginAttempt gives a node the next attempt of an execution that has passed all limits.
+func (e *entry) beginAttempt(job *jobState, exec string, x *store.Execution, node string, exclusive bool) error {
+	x.CallIsErased = false
 	x.Token = e.nextSequence()
 	x.Version = job.version()
 	if err := e.setPreviousSuccess(job, exec, x); err != nil { // the handler may ask for it
@@ -148,12 +169,6 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
-	}
-	if err := e.countStartForRate(job, x); err != nil {
-		return err
-	}
-	if err := e.countStartForGroupRate(job, x); err != nil {
-		return err
 	}
 	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
@@ -239,6 +254,9 @@ func (e *entry) startQueued() error {
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
+		if err := e.openCalls(); err != nil {
+			return err
+		}
 		if err := e.advanceUrgentQueues(anyKey); err != nil {
 			return err
 		}
@@ -249,7 +267,7 @@ func (e *entry) startQueued() error {
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
-		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.queueChanges == queueChangesBefore
+		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && len(e.callQueues) == 0 && e.queueChanges == queueChangesBefore
 		if (allChecked && !e.checkQueuesAgain) || e.hasLeftWork() {
 			return nil
 		}

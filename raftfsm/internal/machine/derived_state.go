@@ -20,6 +20,7 @@ type derived struct {
 	waitingForRate    map[string]int              // executions that have a slot, and wait for the key's rate
 	queuesAtKey       map[string][]string         // the queues for slots and for the rate, by concurrency key; sorted
 	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
+	waitingForCall    map[string]int              // executions in the call queue, by job
 	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
 	nodeQueuesToCheck map[string]bool             // the queues for a node that are not in queuesAtLimit; some may be empty
 	queuesAtLimit     map[string][]string         // own queues of jobs that are at their limit on all nodes, by job
@@ -83,6 +84,7 @@ func newDerived() derived {
 		waitingForRate:    map[string]int{},
 		queuesAtKey:       map[string][]string{},
 		waitingInJobQueue: map[string]int{},
+		waitingForCall:    map[string]int{},
 		jobsToRecheck:     map[string]bool{},
 		nodeQueuesToCheck: map[string]bool{},
 		queuesAtLimit:     map[string][]string{},
@@ -143,11 +145,12 @@ func (d *derived) addWork(r records) error {
 
 // addActive adds what follows from an entry of the active index.
 func (d *derived) addActive(job, exec string, a *store.Active) (more bool, _ error) {
+	isLoad := d.standsForCall(a.Call) && !a.Standby
 	d.activeIndex.read(job, exec, a)
 	if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
 		d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
 	}
-	if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation && !a.Standby {
+	if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation && isLoad {
 		s.load++ // the node has this attempt
 	}
 	return true, nil
@@ -177,6 +180,7 @@ func (d *derived) readQueues(r records) error {
 		switch {
 		case strings.HasPrefix(queue, jobQueuePrefix), strings.HasPrefix(queue, heldQueuePrefix):
 			d.jobsToRecheck[w.Job] = true
+		case strings.HasPrefix(queue, callQueuePrefix): // its job has a timer
 		case concurrencyKey == "":
 			d.nodeQueuesToCheck[queue] = true
 		case lengths[key] == 0: // the first execution of this queue
@@ -200,7 +204,7 @@ func (d *derived) readQueues(r records) error {
 type session struct {
 	*store.Session
 	handlers map[string]bool
-	load     int64 // attempts this incarnation has, without those on standby
+	load     int64 // attempts this incarnation has, without those on standby; those of one call count as one
 }
 
 func newSession(s *store.Session) *session {

@@ -225,6 +225,8 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	// A redrive asks all nodes again.
 	x.DeclinedBy = nil
 	x.DeclinedUntil = never
+	x.CallAt = never
+	x.CallFailure = nil
 	x.Kind = tally.NoKind
 	e.settleObligation(x)
 	e.observed.CountEnds(job.kind(), status, 1)

@@ -35,7 +35,7 @@ func (e *entry) noteOutcome(job *jobState, x *store.Execution, c *command.Finish
 	handler := job.definition().Handler
 	i := slices.IndexFunc(sess.Failing, func(f *store.Failing) bool { return f.Handler == handler })
 	worked := c.Status == store.Status_STATUS_SUCCEEDED || c.Sleep || c.HttpStatus != 0 // a response shows that the node is sound
-	failed := isFailure(c.Status) && !c.Snooze && !c.Permanent                          // a permanent error is not the node's fault
+	failed := isFailure(c.Status) && countsAsFailure(c) && !c.Permanent                 // a permanent error is not the node's fault
 	var failing []*store.Failing
 	switch {
 	case worked && i >= 0:

@@ -26,6 +26,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if res := checkToken(x, c.Token); res != nil {
 		return res, nil
 	}
+	endsCall := !e.callGoesOn(x)
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
@@ -45,9 +46,12 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			return nil, err
 		}
 	} else {
-		if err := e.noteOutcome(job, x, c); err != nil {
-			return nil, err
+		if endsCall || c.Status == store.Status_STATUS_SUCCEEDED { // a call is one failure of its node
+			if err := e.noteOutcome(job, x, c); err != nil {
+				return nil, err
+			}
 		}
+		x.CallFailure = c.CallFailure
 		clearSuspicion(x) // its node has survived it
 		e.observed.CountAttempt(job.kind(), c.Started-x.ReadyAt, c.Ended-c.Started)
 		if c.ShortHistory && len(x.History) > 1 {
@@ -57,7 +61,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		addAttempt(x, &store.Attempt{
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version,
 			Started: c.Started, Ended: c.Ended, Status: c.Status, Error: c.Error,
-			HttpStatus: c.HttpStatus, Stuck: c.Stuck, Stack: c.Stack,
+			HttpStatus: c.HttpStatus, Stuck: c.Stuck, Stack: c.Stack, CallSize: c.CallSize, Spared: c.Spared,
 		})
 	}
 	x.Error = c.Error
@@ -160,7 +164,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if cancelRequested(x) { // there is no retry then
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
 	}
-	if !c.Snooze { // a handler that asks to be called later has not failed
+	if countsAsFailure(c) {
 		x.Failures++
 	}
 	if job.deletedSince(x) && e.postpones(job, c, x) {
@@ -196,8 +200,16 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if c.Sleep && e.sleepsOutOfTurn(job, x) {
 		return e.sleepOutOfTurn(job, c.Execution, x, until)
 	}
+	if isHalved := c.Spared && c.CallFailure.GetHalf() != 0; isHalved { // the due index would not keep the halves apart
+		x.ReadyAt = e.now
+		return e.assignOrPostponeIfTooBig(job, c.Execution, x)
+	}
 	return e.waitForReadyTime(job, c.Execution, x, until)
 }
+
+// countsAsFailure reports whether an unsuccessful attempt counts toward Retry.MaxAttempts. It does not if its handler only
+// asks to be called later, or if another item of its call may be the cause.
+func countsAsFailure(c *command.Finish) bool { return !c.Snooze && !c.Spared }
 
 // sleepOutOfTurn has an execution sleep until a time, and starts what has waited for it.
 func (e *entry) sleepOutOfTurn(job *jobState, exec string, x *store.Execution, until int64) error {
@@ -261,7 +273,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 	if c.Retry != nil { // the handler has been told whether it is the last, so an edit since then does not apply
 		r = c.Retry
 	}
-	if !c.Snooze && x.Failures >= max(cmp.Or(x.MaxAttempts, r.GetMaxAttempts()), 1) {
+	if countsAsFailure(c) && x.Failures >= max(cmp.Or(x.MaxAttempts, r.GetMaxAttempts()), 1) {
 		return true
 	}
 	return !c.Sleep && r.GetMaxElapsed() > 0 && c.RetryAt-x.FirstStart > r.GetMaxElapsed()

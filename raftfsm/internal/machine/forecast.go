@@ -58,7 +58,7 @@ func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish
 		}
 	}
 	x.FirstStart = cmp.Or(x.FirstStart, c.Started)
-	if !c.Snooze {
+	if countsAsFailure(c) {
 		x.Failures++
 	}
 	exhausted := retriesExhausted(job.definitionOrNil().GetRetry(), x, c)

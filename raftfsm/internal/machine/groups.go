@@ -53,7 +53,7 @@ func (e *entry) saveGroup(job *jobState, g groupState) error {
 	if g.size() == 0 {
 		return e.tx.DeleteGroup(g.id)
 	}
-	if (g.Contender == "" && g.InLine+g.Retries > 0) || (job.state.Paused && g.Retries > 0) {
+	if (g.Contender == "" && g.InLine+g.Retries > 0) || (job.state.Paused && g.Retries > 0) || mayHastenCall(job.definitionOrNil(), g) {
 		job.groupsToAdvance = append(job.groupsToAdvance, g.id)
 	}
 	return e.tx.PutGroup(g.id, g.Group)
@@ -175,12 +175,12 @@ func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
 // only for running members. Otherwise it waits for all active members, unless they may overlap.
 func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
 	if store.HasStarted(x) {
-		return !e.mayAllBeReplaced(g.id) && hasRoomFor(job.definition(), x, g.Running)
+		return !e.mayAllBeReplaced(g.id) && hasRoomFor(job.definition(), x, g.runningCalls())
 	}
 	def := job.definition()
 	others := otherActive
 	if def.PerGroup > 1 && groupOverlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL && e.follows(perGroupCountsRunning) {
-		others = g.Running
+		others = g.runningCalls()
 	}
 	return !e.m.isSwept(g.id) && hasRoomFor(def, x, others)
 }
@@ -189,6 +189,12 @@ func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, 
 func (e *entry) mayContend(job *jobState, g groupState, x *store.Execution, otherActive uint64) (bool, error) {
 	if !e.groupLetsStart(job, g, x, otherActive) {
 		return false, nil
+	}
+	if waits, err := e.waitsForEarlierRetry(job, g, x); waits || err != nil {
+		return false, err
+	}
+	if waits, err := e.waitsForEarlierInLine(g, x); waits || err != nil {
+		return false, err
 	}
 	if pause, err := e.groupPause(job, g.id.Name); pause != nil || err != nil {
 		return false, err
@@ -300,10 +306,15 @@ func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) er
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
 	g.Contender = exec
 	g.LineHasTurn = x.InPlainGroup && store.HasStarted(x)
-	if x.ReadyAt > e.now+aheadMax { // the clock that set this ran ahead; the node waits only for a trigger's own time
+	e.dropReadyTimeOfFastClock(x)
+	return e.saveGroup(job, g)
+}
+
+// dropReadyTimeOfFastClock corrects a time that a clock has set which ran ahead. A node waits only for a trigger's own time.
+func (e *entry) dropReadyTimeOfFastClock(x *store.Execution) {
+	if x.ReadyAt > e.now+aheadMax {
 		x.ReadyAt = max(e.now, min(x.TriggerTime, e.now+rateSlack))
 	}
-	return e.saveGroup(job, g)
 }
 
 // dropContender leaves the group without a contender if exec is its contender.
@@ -395,6 +406,7 @@ func (e *entry) startOrReturn(job *jobState, exec string, x *store.Execution) (s
 func (e *entry) countAttemptEnded(job *jobState, x *store.Execution) error {
 	return e.changeGroup(job, x, func(g groupState) error {
 		g.Running--
+		g.leaveCall(x.Call)
 		return nil
 	})
 }
@@ -417,6 +429,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 		return err
 	}
 	if g.Contender != "" {
+		if err := e.hastenCall(job, g); err != nil {
+			return err
+		}
 		return e.letRetryPassHeld(job, g)
 	}
 	if e.mayAllBeReplaced(id) { // no member may start, and a search would pass the deleted keys of all that the sweep has ended
@@ -432,6 +447,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	}
 	if !e.groupLetsStart(job, g, next.x, g.Active) {
 		return e.endJitterBefore(job, g, next.x)
+	}
+	if waits, err := e.waitsForEarlierRetry(job, g, next.x); waits || err != nil {
+		return err
 	}
 	if g.RateAllowsAt != never && list == store.LineList && e.lostItsNode(next.x) { // the node's cleanup has found no contender
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepLostNode}, &store.GroupSweep{})
@@ -470,6 +488,14 @@ func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) err
 		x.Rank = e.rankOf(job, x) // its turn, if it comes back
 		return e.putOnStandby(job.supply, job, exec, x)
 	}
+	if sharesCalls(job.definition(), x) {
+		return e.waitForCall(job, exec, x)
+	}
+	return e.queueForSlotOrNode(job, exec, x)
+}
+
+// queueForSlotOrNode puts an execution at the end of the first queue that it has to pass.
+func (e *entry) queueForSlotOrNode(job *jobState, exec string, x *store.Execution) error {
 	e.checkQueuesAgain = true
 	if e.beginsInOwnQueue(job, exec, x) {
 		return e.waitInOwnQueue(job, exec, x)

@@ -114,6 +114,9 @@ func (e *entry) saveJob(job *jobState) error {
 	if job.state.Queued > 0 || e.m.held[job.id] > 0 {
 		e.m.jobsToRecheck[job.id] = true
 	}
+	if e.m.waitingForCall[job.id] > 0 {
+		e.noteCallQueue(job.id, never)
+	}
 	if !job.isAbsent() || !e.follows(removedJobKeepsPauses) {
 		job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
 	}

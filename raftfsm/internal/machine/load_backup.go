@@ -282,15 +282,17 @@ func stateOfEntry(r *store.Reader, d store.DueEntry) (*store.Schedule, error) {
 }
 
 // scheduleHasDueEntry reports whether an entry of the due index is the job's next due time, the end of its
-// pause, or its next trigger. A job without active executions has no other entries.
+// pause, its next trigger or the timer of its calls. A job without active executions has no other entries.
 func scheduleHasDueEntry(st *store.Schedule, d store.DueEntry) bool {
-	next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
+	next := map[store.DueKind]int64{
+		store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger(), store.DueCall: st.GetCallAt(),
+	}
 	return !isAboutWork(d) && d.At != never && next[d.Kind] == d.At
 }
 
 // expectedDueEntries returns how many entries a job without active executions has in the due index.
 func expectedDueEntries(st *store.Schedule) (n uint64) {
-	for _, at := range []int64{st.NextDue, st.PauseUntil, st.NextTrigger} {
+	for _, at := range []int64{st.NextDue, st.PauseUntil, st.NextTrigger, st.CallAt} {
 		if at != 0 {
 			n++
 		}

@@ -22,7 +22,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	}
 	rec := &store.Session{
 		Incarnation: c.Incarnation, Handlers: c.Handlers, Capacity: c.Capacity, At: e.now, Features: c.Features, Addr: c.Addr, Labels: c.Labels,
-		Lease: c.Lease,
+		Lease: c.Lease, BatchHandlers: c.BatchHandlers,
 	}
 	e.eff.Unlocked = true // locks of an earlier incarnation are free
 	e.eff.Opened = append(e.eff.Opened, command.Opened{Node: c.Node, Addr: c.Addr, Incarnation: c.Incarnation})

@@ -159,7 +159,7 @@ func (e *entry) roomOn(node string, needs nodeNeeds) int64 {
 	return min(needs.parallel, e.m.sessions[node].limitOf(needs.job)) - e.countAttemptsOn(needs.job)[node]
 }
 
-// countAttemptsOn returns how many attempts of a job each node has. It counts them once in a log entry, so that jobs
+// countAttemptsOn returns how many attempts of a job each node has, where those of one call count as one. It counts them once in a log entry, so that jobs
 // without a limit pay nothing. From then on, the active index keeps the counts in step.
 func (e *entry) countAttemptsOn(job string) map[string]int64 {
 	if e.attemptsOnNodes[job] == nil {
@@ -167,26 +167,29 @@ func (e *entry) countAttemptsOn(job string) map[string]int64 {
 			e.attemptsOnNodes = map[string]map[string]int64{}
 		}
 		counts := map[string]int64{}
+		counted := map[uint64]bool{}
 		for _, a := range e.m.attempts[job] {
-			counts[a.node]++
+			if !counted[a.call] {
+				counts[a.node]++
+			}
+			if a.call != 0 {
+				counted[a.call] = true
+			}
 		}
 		e.attemptsOnNodes[job] = counts
 	}
 	return e.attemptsOnNodes[job]
 }
 
-// recountAttempt updates the counts of countAttemptsOn before an execution moves to a node. node is "" if the
-// execution leaves its node.
-func (e *entry) recountAttempt(job, exec, node string) {
+// recountAttempt updates the counts of calls, and those of countAttemptsOn, before an execution moves to a node. to is zero
+// if the execution leaves its node.
+func (e *entry) recountAttempt(job, exec string, to assignee) {
 	e.m.recheckOwnQueues(job)
 	counts := e.attemptsOnNodes[job]
-	if counts == nil {
-		return
-	}
-	if old, assigned := e.m.attempts[job][exec]; assigned {
+	if old, assigned := e.m.attempts[job][exec]; assigned && e.countItemOfCall(old.call, -1) && counts != nil {
 		counts[old.node]--
 	}
-	if node != "" {
-		counts[node]++
+	if to.node != "" && e.countItemOfCall(to.call, +1) && counts != nil {
+		counts[to.node]++
 	}
 }

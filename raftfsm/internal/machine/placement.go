@@ -175,7 +175,11 @@ func (e *entry) objectionsTo(node string, job *jobState, x *store.Execution) int
 	if e.turnsAway(node, job, x) {
 		return math.MaxInt
 	}
-	return e.failuresOn(node, x)
+	objections := e.failuresOn(node, x)
+	if def := job.definition(); sharesCalls(def, x) && !e.takesCalls(node, def) {
+		objections += historyKept
+	}
+	return objections
 }
 
 // hasFreeNode reports whether some node has free capacity and meets the needs of an execution.

@@ -311,7 +311,7 @@ func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 
 // sameQueues reports whether executions wait in the same queues under both definitions.
 func sameQueues(a, b *store.Definition) bool {
-	return a.ConcurrencyKey == b.ConcurrencyKey && encodeNodeNeeds(a, nil) == encodeNodeNeeds(b, nil)
+	return a.ConcurrencyKey == b.ConcurrencyKey && encodeNodeNeeds(a, nil) == encodeNodeNeeds(b, nil) && a.Batch == nil && b.Batch == nil
 }
 
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
@@ -319,7 +319,12 @@ func sameQueues(a, b *store.Definition) bool {
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	queue := unhashedQueueName(x)
 	key := def.ConcurrencyKey
+	if isQueued := x.Wait == waitsForNode || x.Wait == waitsAtKey; isQueued && sharesCalls(def, x) && !isOpener(x) {
+		return true
+	}
 	switch x.Wait {
+	case waitsForCall: // any edit may change when its call is due
+		return true
 	case waitsForNode:
 		keyChanged := keyOfSlot(x) != key && !isOwnQueue(queue) // it took a slot of its concurrency key before it queued for a node
 		return nodeNeedsChanged(def, x) || keyChanged
@@ -430,6 +435,9 @@ func (e *entry) markDeleted(job *jobState) error {
 		return err
 	}
 	if err := e.setPauseEnd(job, never); err != nil {
+		return err
+	}
+	if err := e.setCallTimer(job, never); err != nil {
 		return err
 	}
 	if err := e.unregisterRateLimit(job.record.Definition); err != nil {

@@ -145,7 +145,7 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 		at = max(at, min(c.At, e.now))
 	}
 	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
-	hasPlace := x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode
+	hasPlace := x.Wait == waitsInJobQueue || x.Wait == waitsForCall || x.Wait == waitsAtKey || x.Wait == waitsForNode
 	keepsPlace := hasPlace && !startsLater && !e.m.isSweptForOverlap(groupOf(job, x)) // that sweep would end it there
 	g, err := e.loadGroup(groupOf(job, x))
 	if err != nil {

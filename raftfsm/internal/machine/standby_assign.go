@@ -99,7 +99,7 @@ func (e *entry) allowsStandby(job *jobState) bool {
 	def := job.definition()
 	pausesItself := def.PauseOnFailure || def.PauseAfterFailures > 0 || def.Webhook.GetPauseOnGone()
 	mustKnowOfStarts := runsAtMostOnce(job) || def.Retry.GetMaxLost() > 0 || def.Retry.GetMaxElapsed() > 0 || def.StartDeadline > 0 || def.Expires > 0
-	return !pausesItself && !mustKnowOfStarts && e.follows(attemptsHaveLockModes)
+	return !pausesItself && !mustKnowOfStarts && def.Batch == nil && e.follows(attemptsHaveLockModes)
 }
 
 // slotsForStandby returns how many slots a job has on a node, 0 if attempts on standby cannot count on them. The job
@@ -121,6 +121,8 @@ func (e *entry) slotsForStandby(job *jobState, node string) (int64, error) {
 			ofKey++
 		}
 		switch {
+		case a.call != 0: // an edit has removed the job's Batch
+			return 0, nil
 		case a.node != node:
 		case a.incarnation != sess.Incarnation || !a.listing.GetGrouped():
 			return 0, nil

@@ -28,6 +28,9 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 	if strings.ContainsRune(c.Group, 0) { // it separates the parts of keys
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group contains a zero byte"}, nil
 	}
+	if c.Timeout != 0 && job.definition().Batch != nil && e.bearing == 0 { // AwaitAll has checked a child
+		return invalid("TriggerRequest.Timeout is not possible in job %q, whose items share calls; set Job.Timeout", job.id), nil
+	}
 	if res, err := e.awaitStandby(job, c); res != nil || err != nil {
 		return res, err
 	}

@@ -19,6 +19,7 @@ import (
 //	  started, or grouped the same                             Active           yes           no
 //	waitsForReadyTime     the due index                        Active           yes           unless grouped, sleeping or stranded
 //	waitsForGroupTurn     the group's retries                  Active           yes           no
+//	waitsForCall          the job's queue "call:"              Active           yes           no
 //	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
 //	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded, or in the job's own
 //	onNode                the node's load                      Active           yes           yes
@@ -54,6 +55,7 @@ const (
 	waitsForResume      = store.Wait_WAIT_PAUSE
 	waitsForReadyTime   = store.Wait_WAIT_INSTANT
 	waitsForGroupTurn   = store.Wait_WAIT_GROUP
+	waitsForCall        = store.Wait_WAIT_CALL
 	waitsAtKey          = store.Wait_WAIT_KEY
 	waitsForNode        = store.Wait_WAIT_ROOM
 	onNode              = store.Wait_WAIT_ASSIGNED
@@ -84,7 +86,7 @@ func isHeldAside(x *store.Execution) bool {
 // canMissDeadline reports whether the planner ends an execution in this state at its deadline.
 func canMissDeadline(state store.Wait) bool {
 	switch state {
-	case waitsInBuffer, waitsInJobQueue, waitsForResume, waitsForGroupTurn, waitsAtKey, waitsForNode:
+	case waitsInBuffer, waitsInJobQueue, waitsForResume, waitsForGroupTurn, waitsForCall, waitsAtKey, waitsForNode:
 		return true
 	}
 	return false
@@ -106,6 +108,9 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 	if state != onNode {
 		x.Node = ""
 		x.Incarnation = 0
+	}
+	if state != waitsForCall && !isOpener(x) {
+		x.CallAt = never
 	}
 	x.Kind = job.kind()
 	if canMissDeadline(state) {
@@ -252,6 +257,38 @@ func (e *entry) waitInGroup(job *jobState, exec string, x *store.Execution) erro
 	})
 }
 
+// waitForCall has the contender of a group wait until a call takes it along, or it opens one (open_call.go).
+func (e *entry) waitForCall(job *jobState, exec string, x *store.Execution) error {
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return err
+	}
+	x.DeadlineAt = e.deadlineOf(job, x)
+	return e.enterCallQueue(job, exec, x, e.callTime(job.definition(), g, x), e.rankOf(job, x))
+}
+
+// enterCallQueue queues an execution whose call is due at a time. The queue is in the order of the turns, or of those
+// times if each group has calls of its own.
+func (e *entry) enterCallQueue(job *jobState, exec string, x *store.Execution, at, turn int64) error {
+	x.CallAt = at
+	setQueuePosition(x, callQueue(job.id), turn)
+	if job.definition().Batch.ByGroup {
+		x.Rank = at
+	}
+	e.noteCallQueue(job.id, at)
+	if err := e.insertIntoQueue(callEntry(job.id, exec, x)); err != nil {
+		return err
+	}
+	return e.enter(job, exec, x, waitsForCall)
+}
+
+func callEntry(job, exec string, x *store.Execution) store.WaitingEntry {
+	return store.WaitingEntry{Class: callQueue(job), Rank: x.Rank, Job: job, Exec: exec}
+}
+
 // waitAtKey queues an active execution at its job's concurrency key. If it has a slot already, it waits only for the
 // key's rate, in a separate queue.
 func (e *entry) waitAtKey(job *jobState, exec string, x *store.Execution) error {
@@ -321,7 +358,7 @@ func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node s
 	clearQueuePosition(x)
 	if isOnStandby(x) {
 		x.OwnTurn = turn
-	} else {
+	} else if e.m.standsForCall(x.Call) {
 		setValue(e, &sess.load, sess.load+1)
 	}
 	x.Node = node
@@ -370,6 +407,9 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 			e.leaveWait(x)
 		}
 		return e.tx.DeleteDue(due)
+	case waitsForCall:
+		e.noteCallQueue(job.id, never)
+		return e.deleteFromQueue(callEntry(job.id, exec, x))
 	case waitsAtKey, waitsForNode:
 		return e.dequeue(job, exec, x, state)
 	case onNode:
@@ -480,6 +520,8 @@ func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) err
 	switch sess := e.m.sessions[x.Node]; {
 	case isOnStandby(x):
 		endStandby(x)
+	case e.callGoesOn(x):
+		x.Slot = ""
 	case e.hasSuccessor(job, x):
 		e.vacate(job, x)
 	case sess != nil && sess.Incarnation == x.Incarnation: // a node that has restarted does not count it

@@ -100,6 +100,8 @@ func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 		job = b.Fire.Job
 	case *command.Command_Ready:
 		job = b.Ready.Job
+	case *command.Command_OpenCall:
+		job = b.OpenCall.Job
 	case *command.Command_Trigger:
 		job = b.Trigger.Job
 	case *command.Command_Cancel:

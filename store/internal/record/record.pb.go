@@ -485,6 +485,7 @@ const (
 	Wait_WAIT_TURN     Wait = 7  // in the queue of its job, behind other executions. From feature level 4 on
 	Wait_WAIT_PAUSE    Wait = 11 // for the end of its job's pause, in the queue of held executions. From feature level 5 on
 	Wait_WAIT_ASSIGNED Wait = 4  // assigned to a node; it runs from ready_at on
+	Wait_WAIT_CALL     Wait = 21 // for a call of its job to start, and to take it along. From feature level 10 on
 )
 
 // Enum value maps for Wait.
@@ -500,6 +501,7 @@ var (
 		7:  "WAIT_TURN",
 		11: "WAIT_PAUSE",
 		4:  "WAIT_ASSIGNED",
+		21: "WAIT_CALL",
 	}
 	Wait_value = map[string]int32{
 		"WAIT_NONE":     0,
@@ -512,6 +514,7 @@ var (
 		"WAIT_TURN":     7,
 		"WAIT_PAUSE":    11,
 		"WAIT_ASSIGNED": 4,
+		"WAIT_CALL":     21,
 	}
 )
 
@@ -953,7 +956,9 @@ type Definition struct {
 	QueueLateRuns bool  `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
 	RatePerGroup  int64 `protobuf:"varint,95,opt,name=rate_per_group,json=ratePerGroup,proto3" json:"rate_per_group,omitempty"`    // at most so many attempts of one named group start within rate_period; 0 = unlimited
 	// From feature level 9 on.
-	Expires       int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
+	Expires int64 `protobuf:"varint,96,opt,name=expires,proto3" json:"expires,omitempty"` // see ExpiryOf; 0 = never
+	// From feature level 10 on.
+	Batch         *Batch `protobuf:"bytes,97,opt,name=batch,proto3" json:"batch,omitempty"` // a node that can gets many of its items in one call
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1294,6 +1299,13 @@ func (x *Definition) GetExpires() int64 {
 		return x.Expires
 	}
 	return 0
+}
+
+func (x *Definition) GetBatch() *Batch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
 }
 
 // Follow says after which executions of other jobs a job runs.
@@ -2012,6 +2024,8 @@ type Schedule struct {
 	Pauses          []*JobPause `protobuf:"bytes,362,rep,name=pauses,proto3" json:"pauses,omitempty"`                                             // oldest first; empty while pause_actor, pause_note and pause_until tell all
 	HasHadParents   bool        `protobuf:"varint,371,opt,name=has_had_parents,json=hasHadParents,proto3" json:"has_had_parents,omitempty"`       // one of its executions has stored children
 	EndedChildren   uint64      `protobuf:"varint,370,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`         // ended executions with holders: kept/{job}/{EndedChild}
+	CallAt          int64       `protobuf:"varint,380,opt,name=call_at,json=callAt,proto3" json:"call_at,omitempty"`                              // in the due index: the items with WAIT_CALL are looked at then; 0 = none
+	Opener          string      `protobuf:"bytes,381,opt,name=opener,proto3" json:"opener,omitempty"`                                             // execution key of the item that has last left to open a call
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2592,6 +2606,20 @@ func (x *Schedule) GetEndedChildren() uint64 {
 	return 0
 }
 
+func (x *Schedule) GetCallAt() int64 {
+	if x != nil {
+		return x.CallAt
+	}
+	return 0
+}
+
+func (x *Schedule) GetOpener() string {
+	if x != nil {
+		return x.Opener
+	}
+	return ""
+}
+
 // JobPause is one of several pauses that a job has at once.
 type JobPause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3170,6 +3198,189 @@ func (x *BackfillCount) GetClosed() bool {
 	return false
 }
 
+// Batch says how the items of a job share calls. From feature level 10 on.
+type Batch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          int64                  `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	Wait          int64                  `protobuf:"varint,2,opt,name=wait,proto3" json:"wait,omitempty"`
+	ByGroup       bool                   `protobuf:"varint,3,opt,name=by_group,json=byGroup,proto3" json:"by_group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Batch) Reset() {
+	*x = Batch{}
+	mi := &file_store_record_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Batch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Batch) ProtoMessage() {}
+
+func (x *Batch) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Batch.ProtoReflect.Descriptor instead.
+func (*Batch) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Batch) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Batch) GetWait() int64 {
+	if x != nil {
+		return x.Wait
+	}
+	return 0
+}
+
+func (x *Batch) GetByGroup() bool {
+	if x != nil {
+		return x.ByGroup
+	}
+	return false
+}
+
+// CallFailure is what an item keeps of a call that has failed as a whole. Only nodes write it. From feature level 10 on.
+type CallFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Started       int64                  `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // of that call
+	Half          uint64                 `protobuf:"varint,2,opt,name=half,proto3" json:"half,omitempty"`       // its next call has only items with the same number; 0 = it is in no half
+	IsFirstHalf   bool                   `protobuf:"varint,3,opt,name=is_first_half,json=isFirstHalf,proto3" json:"is_first_half,omitempty"`
+	LastWasHalved bool                   `protobuf:"varint,4,opt,name=last_was_halved,json=lastWasHalved,proto3" json:"last_was_halved,omitempty"` // what would have been its last attempt has been halved before
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallFailure) Reset() {
+	*x = CallFailure{}
+	mi := &file_store_record_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallFailure) ProtoMessage() {}
+
+func (x *CallFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallFailure.ProtoReflect.Descriptor instead.
+func (*CallFailure) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *CallFailure) GetStarted() int64 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *CallFailure) GetHalf() uint64 {
+	if x != nil {
+		return x.Half
+	}
+	return 0
+}
+
+func (x *CallFailure) GetIsFirstHalf() bool {
+	if x != nil {
+		return x.IsFirstHalf
+	}
+	return false
+}
+
+func (x *CallFailure) GetLastWasHalved() bool {
+	if x != nil {
+		return x.LastWasHalved
+	}
+	return false
+}
+
+// GroupCall counts the items that a group has in one call, beyond the first. From feature level 10 on.
+type GroupCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          uint64                 `protobuf:"varint,1,opt,name=call,proto3" json:"call,omitempty"`
+	Further       uint64                 `protobuf:"varint,2,opt,name=further,proto3" json:"further,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupCall) Reset() {
+	*x = GroupCall{}
+	mi := &file_store_record_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupCall) ProtoMessage() {}
+
+func (x *GroupCall) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupCall.ProtoReflect.Descriptor instead.
+func (*GroupCall) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *GroupCall) GetCall() uint64 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
+func (x *GroupCall) GetFurther() uint64 {
+	if x != nil {
+		return x.Further
+	}
+	return 0
+}
+
 // Execution is the record executions/{job}/{exec}: one entry of the ledger.
 type Execution struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -3292,28 +3503,33 @@ type Execution struct {
 	MaxAttempts        int32  `protobuf:"varint,303,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`                        // of its trigger, in place of the job's; 0 = none
 	Timeout            int64  `protobuf:"varint,304,opt,name=timeout,proto3" json:"timeout,omitempty"`                                                   // likewise
 	// From feature level 10 on.
-	PayloadIsImplied bool     `protobuf:"varint,310,opt,name=payload_is_implied,json=payloadIsImplied,proto3" json:"payload_is_implied,omitempty"` // as in its trigger
-	WaitsForTurn     bool     `protobuf:"varint,311,opt,name=waits_for_turn,json=waitsForTurn,proto3" json:"waits_for_turn,omitempty"`             // it is work, and the overlap policy that would refuse it was not chosen for items
-	GaveUpTurn       bool     `protobuf:"varint,312,opt,name=gave_up_turn,json=gaveUpTurn,proto3" json:"gave_up_turn,omitempty"`                   // it has no group, sleeps or is held, and counts in active_grouped meanwhile
-	PausedBefore     int64    `protobuf:"varint,313,opt,name=paused_before,json=pausedBefore,proto3" json:"paused_before,omitempty"`               // how long its job had been paused in all when first_start was last set or moved
-	Redriven         Redriven `protobuf:"varint,314,opt,name=redriven,proto3,enum=chronos.store.v1.Redriven" json:"redriven,omitempty"`
-	ContinuedFrom    string   `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // as in Finish; cleared when a newer success of its group takes its place
-	Awaited          Awaited  `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // what can end its sleep before ready_at
-	AwaitedName      string   `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
-	HasAwaits        bool     `protobuf:"varint,372,opt,name=has_awaits,json=hasAwaits,proto3" json:"has_awaits,omitempty"`          // awaits/{job}/{exec} exists
-	AddsChildren     bool     `protobuf:"varint,378,opt,name=adds_children,json=addsChildren,proto3" json:"adds_children,omitempty"` // its attempt has stored an incomplete list of them
-	HasSignal        bool     `protobuf:"varint,373,opt,name=has_signal,json=hasSignal,proto3" json:"has_signal,omitempty"`          // it has accepted one
-	HasChildren      bool     `protobuf:"varint,374,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"`    // it has stored a whole list of them
-	ChildOf          uint64   `protobuf:"varint,375,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                // number of the list that has created it; 0 = none
-	Holders          uint64   `protobuf:"varint,376,opt,name=holders,proto3" json:"holders,omitempty"`                               // how many lists keep it from retention
-	Watcher          uint64   `protobuf:"varint,377,opt,name=watcher,proto3" json:"watcher,omitempty"`                               // number of the list that has last begun to wait for its end; 0 = none
+	PayloadIsImplied bool         `protobuf:"varint,310,opt,name=payload_is_implied,json=payloadIsImplied,proto3" json:"payload_is_implied,omitempty"` // as in its trigger
+	WaitsForTurn     bool         `protobuf:"varint,311,opt,name=waits_for_turn,json=waitsForTurn,proto3" json:"waits_for_turn,omitempty"`             // it is work, and the overlap policy that would refuse it was not chosen for items
+	GaveUpTurn       bool         `protobuf:"varint,312,opt,name=gave_up_turn,json=gaveUpTurn,proto3" json:"gave_up_turn,omitempty"`                   // it has no group, sleeps or is held, and counts in active_grouped meanwhile
+	PausedBefore     int64        `protobuf:"varint,313,opt,name=paused_before,json=pausedBefore,proto3" json:"paused_before,omitempty"`               // how long its job had been paused in all when first_start was last set or moved
+	Redriven         Redriven     `protobuf:"varint,314,opt,name=redriven,proto3,enum=chronos.store.v1.Redriven" json:"redriven,omitempty"`
+	ContinuedFrom    string       `protobuf:"bytes,330,opt,name=continued_from,json=continuedFrom,proto3" json:"continued_from,omitempty"` // as in Finish; cleared when a newer success of its group takes its place
+	Awaited          Awaited      `protobuf:"varint,370,opt,name=awaited,proto3,enum=chronos.store.v1.Awaited" json:"awaited,omitempty"`   // what can end its sleep before ready_at
+	AwaitedName      string       `protobuf:"bytes,371,opt,name=awaited_name,json=awaitedName,proto3" json:"awaited_name,omitempty"`
+	HasAwaits        bool         `protobuf:"varint,372,opt,name=has_awaits,json=hasAwaits,proto3" json:"has_awaits,omitempty"`            // awaits/{job}/{exec} exists
+	AddsChildren     bool         `protobuf:"varint,378,opt,name=adds_children,json=addsChildren,proto3" json:"adds_children,omitempty"`   // its attempt has stored an incomplete list of them
+	HasSignal        bool         `protobuf:"varint,373,opt,name=has_signal,json=hasSignal,proto3" json:"has_signal,omitempty"`            // it has accepted one
+	HasChildren      bool         `protobuf:"varint,374,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"`      // it has stored a whole list of them
+	ChildOf          uint64       `protobuf:"varint,375,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // number of the list that has created it; 0 = none
+	Holders          uint64       `protobuf:"varint,376,opt,name=holders,proto3" json:"holders,omitempty"`                                 // how many lists keep it from retention
+	Watcher          uint64       `protobuf:"varint,377,opt,name=watcher,proto3" json:"watcher,omitempty"`                                 // number of the list that has last begun to wait for its end; 0 = none
+	CallAt           int64        `protobuf:"varint,380,opt,name=call_at,json=callAt,proto3" json:"call_at,omitempty"`                     // until when it waits for others to share its call; it keeps that while it opens the call
+	Call             uint64       `protobuf:"varint,381,opt,name=call,proto3" json:"call,omitempty"`                                       // number of the call that has had its newest attempt; 0 = none
+	CallSize         uint32       `protobuf:"varint,382,opt,name=call_size,json=callSize,proto3" json:"call_size,omitempty"`               // how many items were assigned to that call
+	CallIsErased     bool         `protobuf:"varint,383,opt,name=call_is_erased,json=callIsErased,proto3" json:"call_is_erased,omitempty"` // another item of that call has been erased
+	CallFailure      *CallFailure `protobuf:"bytes,384,opt,name=call_failure,json=callFailure,proto3" json:"call_failure,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3541,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3554,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{15}
+	return file_store_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Execution) GetGeneration() uint64 {
@@ -4230,6 +4446,41 @@ func (x *Execution) GetWatcher() uint64 {
 	return 0
 }
 
+func (x *Execution) GetCallAt() int64 {
+	if x != nil {
+		return x.CallAt
+	}
+	return 0
+}
+
+func (x *Execution) GetCall() uint64 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
+func (x *Execution) GetCallSize() uint32 {
+	if x != nil {
+		return x.CallSize
+	}
+	return 0
+}
+
+func (x *Execution) GetCallIsErased() bool {
+	if x != nil {
+		return x.CallIsErased
+	}
+	return false
+}
+
+func (x *Execution) GetCallFailure() *CallFailure {
+	if x != nil {
+		return x.CallFailure
+	}
+	return nil
+}
+
 // Awaits is the record awaits/{job}/{exec}. It lasts as long as the record of its execution. From feature level 10 on.
 type Awaits struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4241,7 +4492,7 @@ type Awaits struct {
 
 func (x *Awaits) Reset() {
 	*x = Awaits{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4253,7 +4504,7 @@ func (x *Awaits) String() string {
 func (*Awaits) ProtoMessage() {}
 
 func (x *Awaits) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4266,7 +4517,7 @@ func (x *Awaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Awaits.ProtoReflect.Descriptor instead.
 func (*Awaits) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Awaits) GetSignals() []*AwaitedSignal {
@@ -4297,7 +4548,7 @@ type AwaitedSignal struct {
 
 func (x *AwaitedSignal) Reset() {
 	*x = AwaitedSignal{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4309,7 +4560,7 @@ func (x *AwaitedSignal) String() string {
 func (*AwaitedSignal) ProtoMessage() {}
 
 func (x *AwaitedSignal) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4322,7 +4573,7 @@ func (x *AwaitedSignal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedSignal.ProtoReflect.Descriptor instead.
 func (*AwaitedSignal) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AwaitedSignal) GetName() string {
@@ -4371,7 +4622,7 @@ type AwaitedList struct {
 
 func (x *AwaitedList) Reset() {
 	*x = AwaitedList{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4634,7 @@ func (x *AwaitedList) String() string {
 func (*AwaitedList) ProtoMessage() {}
 
 func (x *AwaitedList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4647,7 @@ func (x *AwaitedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedList.ProtoReflect.Descriptor instead.
 func (*AwaitedList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AwaitedList) GetName() string {
@@ -4454,7 +4705,7 @@ type ChildList struct {
 
 func (x *ChildList) Reset() {
 	*x = ChildList{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4466,7 +4717,7 @@ func (x *ChildList) String() string {
 func (*ChildList) ProtoMessage() {}
 
 func (x *ChildList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4479,7 +4730,7 @@ func (x *ChildList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildList.ProtoReflect.Descriptor instead.
 func (*ChildList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ChildList) GetJob() string {
@@ -4696,7 +4947,7 @@ type Pass struct {
 
 func (x *Pass) Reset() {
 	*x = Pass{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +4959,7 @@ func (x *Pass) String() string {
 func (*Pass) ProtoMessage() {}
 
 func (x *Pass) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +4972,7 @@ func (x *Pass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pass.ProtoReflect.Descriptor instead.
 func (*Pass) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Pass) GetFrom() string {
@@ -4750,7 +5001,7 @@ type Child struct {
 
 func (x *Child) Reset() {
 	*x = Child{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4762,7 +5013,7 @@ func (x *Child) String() string {
 func (*Child) ProtoMessage() {}
 
 func (x *Child) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4775,7 +5026,7 @@ func (x *Child) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Child.ProtoReflect.Descriptor instead.
 func (*Child) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Child) GetOwn() bool {
@@ -4810,7 +5061,7 @@ type Trace struct {
 
 func (x *Trace) Reset() {
 	*x = Trace{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4822,7 +5073,7 @@ func (x *Trace) String() string {
 func (*Trace) ProtoMessage() {}
 
 func (x *Trace) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4835,7 +5086,7 @@ func (x *Trace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trace.ProtoReflect.Descriptor instead.
 func (*Trace) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Trace) GetParent() string {
@@ -4869,7 +5120,7 @@ type GroupPause struct {
 
 func (x *GroupPause) Reset() {
 	*x = GroupPause{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +5132,7 @@ func (x *GroupPause) String() string {
 func (*GroupPause) ProtoMessage() {}
 
 func (x *GroupPause) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +5145,7 @@ func (x *GroupPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupPause.ProtoReflect.Descriptor instead.
 func (*GroupPause) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GroupPause) GetNumber() uint64 {
@@ -4962,13 +5213,14 @@ type Group struct {
 	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"`    // in the plain group, a retry had the last turn, so the line has the next. From feature level 6 on
 	LineSince     int64                  `protobuf:"varint,11,opt,name=line_since,json=lineSince,proto3" json:"line_since,omitempty"`            // the first in the line is not due before this time; 0 = unknown. From feature level 6 on
 	RateAllowsAt  int64                  `protobuf:"varint,12,opt,name=rate_allows_at,json=rateAllowsAt,proto3" json:"rate_allows_at,omitempty"` // its rate keeps it without a contender until then; 0 = it does not. From feature level 7 on
+	Calls         []*GroupCall           `protobuf:"bytes,13,rep,name=calls,proto3" json:"calls,omitempty"`                                      // those with more than one of its running items; not in the plain group. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4980,7 +5232,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4993,7 +5245,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Group) GetActive() uint64 {
@@ -5080,6 +5332,13 @@ func (x *Group) GetRateAllowsAt() int64 {
 	return 0
 }
 
+func (x *Group) GetCalls() []*GroupCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
 // GroupSweep is the record groupsweeps/{job}/{kind}{name}/{node}: work on groups that later log entries
 // continue. From feature level 5 on.
 type GroupSweep struct {
@@ -5097,7 +5356,7 @@ type GroupSweep struct {
 
 func (x *GroupSweep) Reset() {
 	*x = GroupSweep{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5368,7 @@ func (x *GroupSweep) String() string {
 func (*GroupSweep) ProtoMessage() {}
 
 func (x *GroupSweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5381,7 @@ func (x *GroupSweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
 func (*GroupSweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GroupSweep) GetBelow() uint64 {
@@ -5192,13 +5451,15 @@ type Attempt struct {
 	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"`            // the end of the sleep that this attempt has begun; 0 = none. From feature level 6 on
 	LostApart     bool                   `protobuf:"varint,14,opt,name=lost_apart,json=lostApart,proto3" json:"lost_apart,omitempty"`               // it was lost in a trial of its own. From feature level 7 on
 	LostOnStandby bool                   `protobuf:"varint,15,opt,name=lost_on_standby,json=lostOnStandby,proto3" json:"lost_on_standby,omitempty"` // it may not have started. The execution counts it only once a later one starts. From feature level 8 on
+	CallSize      uint32                 `protobuf:"varint,16,opt,name=call_size,json=callSize,proto3" json:"call_size,omitempty"`                  // how many items its call had; 0 = it was in none. From feature level 10 on
+	Spared        bool                   `protobuf:"varint,17,opt,name=spared,proto3" json:"spared,omitempty"`                                      // its call has failed and was halved, so it does not count. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5471,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5484,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -5331,6 +5592,20 @@ func (x *Attempt) GetLostOnStandby() bool {
 	return false
 }
 
+func (x *Attempt) GetCallSize() uint32 {
+	if x != nil {
+		return x.CallSize
+	}
+	return 0
+}
+
+func (x *Attempt) GetSpared() bool {
+	if x != nil {
+		return x.Spared
+	}
+	return false
+}
+
 // Payload is the record payloads/{job}/{exec}. It is not part of the execution, so that the
 // ledger's records stay small.
 type Payload struct {
@@ -5342,7 +5617,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5354,7 +5629,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5367,7 +5642,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Payload) GetData() []byte {
@@ -5389,7 +5664,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5401,7 +5676,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5414,7 +5689,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -5448,7 +5723,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5735,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5748,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -5498,7 +5773,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5510,7 +5785,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5523,7 +5798,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -5580,7 +5855,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5592,7 +5867,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5605,7 +5880,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -5684,7 +5959,7 @@ type Steps struct {
 
 func (x *Steps) Reset() {
 	*x = Steps{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5696,7 +5971,7 @@ func (x *Steps) String() string {
 func (*Steps) ProtoMessage() {}
 
 func (x *Steps) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5709,7 +5984,7 @@ func (x *Steps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steps.ProtoReflect.Descriptor instead.
 func (*Steps) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Steps) GetList() []*Step {
@@ -5751,7 +6026,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +6038,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +6051,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StepChange) GetStep() *Step {
@@ -5808,7 +6083,7 @@ type OwnFailure struct {
 
 func (x *OwnFailure) Reset() {
 	*x = OwnFailure{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +6095,7 @@ func (x *OwnFailure) String() string {
 func (*OwnFailure) ProtoMessage() {}
 
 func (x *OwnFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +6108,7 @@ func (x *OwnFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnFailure.ProtoReflect.Descriptor instead.
 func (*OwnFailure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnFailure) GetAttempt() int32 {
@@ -5894,7 +6169,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5906,7 +6181,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5919,7 +6194,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Step) GetName() string {
@@ -5987,7 +6262,7 @@ type StepError struct {
 
 func (x *StepError) Reset() {
 	*x = StepError{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5999,7 +6274,7 @@ func (x *StepError) String() string {
 func (*StepError) ProtoMessage() {}
 
 func (x *StepError) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6012,7 +6287,7 @@ func (x *StepError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepError.ProtoReflect.Descriptor instead.
 func (*StepError) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *StepError) GetText() string {
@@ -6077,7 +6352,7 @@ type ErrorValue struct {
 
 func (x *ErrorValue) Reset() {
 	*x = ErrorValue{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6089,7 +6364,7 @@ func (x *ErrorValue) String() string {
 func (*ErrorValue) ProtoMessage() {}
 
 func (x *ErrorValue) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6102,7 +6377,7 @@ func (x *ErrorValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorValue.ProtoReflect.Descriptor instead.
 func (*ErrorValue) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ErrorValue) GetType() string {
@@ -6144,7 +6419,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6156,7 +6431,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6169,7 +6444,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -6190,7 +6465,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6202,7 +6477,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6215,7 +6490,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -6246,7 +6521,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6533,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6546,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -6323,7 +6598,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6335,7 +6610,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6348,7 +6623,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Erasure) GetAt() int64 {
@@ -6391,7 +6666,7 @@ type ErasureRounds struct {
 
 func (x *ErasureRounds) Reset() {
 	*x = ErasureRounds{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6403,7 +6678,7 @@ func (x *ErasureRounds) String() string {
 func (*ErasureRounds) ProtoMessage() {}
 
 func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6416,7 +6691,7 @@ func (x *ErasureRounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureRounds.ProtoReflect.Descriptor instead.
 func (*ErasureRounds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ErasureRounds) GetClosesAt() int64 {
@@ -6459,7 +6734,7 @@ type Notable struct {
 
 func (x *Notable) Reset() {
 	*x = Notable{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +6746,7 @@ func (x *Notable) String() string {
 func (*Notable) ProtoMessage() {}
 
 func (x *Notable) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6759,7 @@ func (x *Notable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notable.ProtoReflect.Descriptor instead.
 func (*Notable) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Notable) GetKind() NotableKind {
@@ -6611,7 +6886,7 @@ type NotableList struct {
 
 func (x *NotableList) Reset() {
 	*x = NotableList{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6623,7 +6898,7 @@ func (x *NotableList) String() string {
 func (*NotableList) ProtoMessage() {}
 
 func (x *NotableList) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6636,7 +6911,7 @@ func (x *NotableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
 func (*NotableList) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *NotableList) GetAdded() uint64 {
@@ -6676,7 +6951,7 @@ type Pruned struct {
 
 func (x *Pruned) Reset() {
 	*x = Pruned{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6688,7 +6963,7 @@ func (x *Pruned) String() string {
 func (*Pruned) ProtoMessage() {}
 
 func (x *Pruned) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6701,7 +6976,7 @@ func (x *Pruned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
 func (*Pruned) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Pruned) GetAny() int64 {
@@ -6758,7 +7033,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6770,7 +7045,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6783,7 +7058,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -6818,7 +7093,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6830,7 +7105,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6843,7 +7118,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -6874,7 +7149,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6886,7 +7161,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6899,7 +7174,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -6940,7 +7215,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6952,7 +7227,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6965,7 +7240,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -7031,7 +7306,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7043,7 +7318,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7056,7 +7331,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -7106,7 +7381,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7118,7 +7393,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7131,7 +7406,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Kind) GetName() string {
@@ -7165,7 +7440,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7177,7 +7452,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7190,7 +7465,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -7218,7 +7493,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7230,7 +7505,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7243,7 +7518,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -7322,7 +7597,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7334,7 +7609,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7347,7 +7622,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -7389,7 +7664,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7401,7 +7676,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7414,7 +7689,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -7447,7 +7722,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7459,7 +7734,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7472,7 +7747,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -7522,7 +7797,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7534,7 +7809,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7547,7 +7822,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -7582,7 +7857,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7869,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7882,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Started) GetLast() int64 {
@@ -7638,7 +7913,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7650,7 +7925,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7663,7 +7938,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -7700,7 +7975,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7712,7 +7987,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7725,7 +8000,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -7771,7 +8046,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7783,7 +8058,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7796,7 +8071,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Parent) GetJob() string {
@@ -7904,7 +8179,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7916,7 +8191,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7929,7 +8204,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Lock) GetExecution() string {
@@ -7975,7 +8250,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7987,7 +8262,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8000,7 +8275,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Held) GetNode() string {
@@ -8051,7 +8326,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8063,7 +8338,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8076,7 +8351,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -8112,7 +8387,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8124,7 +8399,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8137,7 +8412,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -8175,13 +8450,14 @@ type Active struct {
 	Standby       bool   `protobuf:"varint,92,opt,name=standby,proto3" json:"standby,omitempty"`
 	Slot          string `protobuf:"bytes,93,opt,name=slot,proto3" json:"slot,omitempty"`
 	RunStartsAt   int64  `protobuf:"varint,94,opt,name=run_starts_at,json=runStartsAt,proto3" json:"run_starts_at,omitempty"` // ready_at of the first attempt of a scheduled run, otherwise 0
+	Call          uint64 `protobuf:"varint,95,opt,name=call,proto3" json:"call,omitempty"`                                    // as in the execution, while a node has it; also without a lock mode. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8193,7 +8469,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8206,7 +8482,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Active) GetNode() string {
@@ -8272,6 +8548,13 @@ func (x *Active) GetRunStartsAt() int64 {
 	return 0
 }
 
+func (x *Active) GetCall() uint64 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
 // Session is the record nodes/{id}: what a node last reported about itself.
 type Session struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8280,22 +8563,23 @@ type Session struct {
 	Capacity      int64                  `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"` // 0: it receives no attempts
 	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
 	Features      uint32                 `protobuf:"varint,5,opt,name=features,proto3" json:"features,omitempty"`
-	Expired       bool                   `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`                    // its lease has expired: its attempts were recovered, and it must return as a new incarnation
-	Addr          string                 `protobuf:"bytes,7,opt,name=addr,proto3" json:"addr,omitempty"`                           // its address at that time
-	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`                          // unschedulable: it missed lease renewals, and receives no new attempts until the next one
-	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`                       // sorted by key; from feature level 2 on
-	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"`                    // handlers whose last attempts here have failed; from feature level 5 on
-	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`                      // from feature level 7 on
-	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`                       // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
-	Trial         *Trial                 `protobuf:"bytes,13,opt,name=trial,proto3" json:"trial,omitempty"`                        // from feature level 7 on
-	DiskFull      bool                   `protobuf:"varint,14,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // it gets only attempts that no other node can run; from feature level 8 on
+	Expired       bool                   `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`                                  // its lease has expired: its attempts were recovered, and it must return as a new incarnation
+	Addr          string                 `protobuf:"bytes,7,opt,name=addr,proto3" json:"addr,omitempty"`                                         // its address at that time
+	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`                                        // unschedulable: it missed lease renewals, and receives no new attempts until the next one
+	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`                                     // sorted by key; from feature level 2 on
+	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"`                                  // handlers whose last attempts here have failed; from feature level 5 on
+	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`                                    // from feature level 7 on
+	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`                                     // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
+	Trial         *Trial                 `protobuf:"bytes,13,opt,name=trial,proto3" json:"trial,omitempty"`                                      // from feature level 7 on
+	DiskFull      bool                   `protobuf:"varint,14,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`               // it gets only attempts that no other node can run; from feature level 8 on
+	BatchHandlers []string               `protobuf:"bytes,15,rep,name=batch_handlers,json=batchHandlers,proto3" json:"batch_handlers,omitempty"` // those of handlers that take many items in one call; sorted. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8307,7 +8591,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[67]
+	mi := &file_store_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8320,7 +8604,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{67}
+	return file_store_record_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -8421,6 +8705,13 @@ func (x *Session) GetDiskFull() bool {
 	return false
 }
 
+func (x *Session) GetBatchHandlers() []string {
+	if x != nil {
+		return x.BatchHandlers
+	}
+	return nil
+}
+
 // Trial counts the attempts of suspects that a node runs. A suspect is an execution that may be what ends its nodes.
 type Trial struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8438,7 +8729,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8450,7 +8741,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[68]
+	mi := &file_store_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8463,7 +8754,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{68}
+	return file_store_record_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Trial) GetWidth() uint32 {
@@ -8533,7 +8824,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8545,7 +8836,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[69]
+	mi := &file_store_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8558,7 +8849,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{69}
+	return file_store_record_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -8587,7 +8878,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8599,7 +8890,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[70]
+	mi := &file_store_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8612,7 +8903,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{70}
+	return file_store_record_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Failing) GetHandler() string {
@@ -8656,7 +8947,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8668,7 +8959,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[71]
+	mi := &file_store_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8681,7 +8972,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{71}
+	return file_store_record_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -8765,7 +9056,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8777,7 +9068,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[72]
+	mi := &file_store_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8790,7 +9081,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{72}
+	return file_store_record_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -8818,7 +9109,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8830,7 +9121,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[73]
+	mi := &file_store_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8843,7 +9134,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{73}
+	return file_store_record_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -8864,7 +9155,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +9167,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[74]
+	mi := &file_store_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +9180,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{74}
+	return file_store_record_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -8917,7 +9208,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8929,7 +9220,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[75]
+	mi := &file_store_record_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8942,7 +9233,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{75}
+	return file_store_record_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Reference) GetExecution() string {
@@ -8969,7 +9260,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8981,7 +9272,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[76]
+	mi := &file_store_record_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8994,7 +9285,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{76}
+	return file_store_record_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Fence) GetSequence() uint64 {
@@ -9021,7 +9312,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9033,7 +9324,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[77]
+	mi := &file_store_record_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9046,7 +9337,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{77}
+	return file_store_record_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Backup) GetLogId() string {
@@ -9117,7 +9408,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[78]
+	mi := &file_store_record_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9129,7 +9420,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[78]
+	mi := &file_store_record_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9142,7 +9433,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{78}
+	return file_store_record_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -9173,7 +9464,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[79]
+	mi := &file_store_record_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9185,7 +9476,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[79]
+	mi := &file_store_record_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9198,7 +9489,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{79}
+	return file_store_record_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -9241,7 +9532,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[80]
+	mi := &file_store_record_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9253,7 +9544,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[80]
+	mi := &file_store_record_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9266,7 +9557,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{80}
+	return file_store_record_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -9303,7 +9594,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[81]
+	mi := &file_store_record_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9315,7 +9606,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[81]
+	mi := &file_store_record_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9328,7 +9619,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{81}
+	return file_store_record_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -9420,7 +9711,7 @@ type Retention struct {
 
 func (x *Retention) Reset() {
 	*x = Retention{}
-	mi := &file_store_record_proto_msgTypes[82]
+	mi := &file_store_record_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9432,7 +9723,7 @@ func (x *Retention) String() string {
 func (*Retention) ProtoMessage() {}
 
 func (x *Retention) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[82]
+	mi := &file_store_record_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9445,7 +9736,7 @@ func (x *Retention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retention.ProtoReflect.Descriptor instead.
 func (*Retention) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{82}
+	return file_store_record_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Retention) GetAge() int64 {
@@ -9471,7 +9762,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[83]
+	mi := &file_store_record_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9483,7 +9774,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[83]
+	mi := &file_store_record_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9496,7 +9787,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{83}
+	return file_store_record_proto_rawDescGZIP(), []int{86}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -9518,7 +9809,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[84]
+	mi := &file_store_record_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9530,7 +9821,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[84]
+	mi := &file_store_record_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9543,7 +9834,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{84}
+	return file_store_record_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Loading) GetId() []byte {
@@ -9626,7 +9917,7 @@ type BareKey struct {
 
 func (x *BareKey) Reset() {
 	*x = BareKey{}
-	mi := &file_store_record_proto_msgTypes[85]
+	mi := &file_store_record_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9638,7 +9929,7 @@ func (x *BareKey) String() string {
 func (*BareKey) ProtoMessage() {}
 
 func (x *BareKey) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[85]
+	mi := &file_store_record_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9651,7 +9942,7 @@ func (x *BareKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BareKey.ProtoReflect.Descriptor instead.
 func (*BareKey) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{85}
+	return file_store_record_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *BareKey) GetHash() []byte {
@@ -9714,7 +10005,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xa0\r\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xcf\r\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -9770,7 +10061,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
 	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\x12$\n" +
 	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\x12\x18\n" +
-	"\aexpires\x18` \x01(\x03R\aexpires\"\x91\x01\n" +
+	"\aexpires\x18` \x01(\x03R\aexpires\x12-\n" +
+	"\x05batch\x18a \x01(\v2\x17.chronos.store.v1.BatchR\x05batch\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -9840,7 +10132,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf7\x16\n" +
+	"definition\"\xaa\x17\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -9936,7 +10228,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x11owed_kept_through\x18\xe9\x02 \x01(\x03R\x0fowedKeptThrough\x123\n" +
 	"\x06pauses\x18\xea\x02 \x03(\v2\x1a.chronos.store.v1.JobPauseR\x06pauses\x12'\n" +
 	"\x0fhas_had_parents\x18\xf3\x02 \x01(\bR\rhasHadParents\x12&\n" +
-	"\x0eended_children\x18\xf2\x02 \x01(\x04R\rendedChildrenJ\x04\bF\x10G\"k\n" +
+	"\x0eended_children\x18\xf2\x02 \x01(\x04R\rendedChildren\x12\x18\n" +
+	"\acall_at\x18\xfc\x02 \x01(\x03R\x06callAt\x12\x17\n" +
+	"\x06opener\x18\xfd\x02 \x01(\tR\x06openerJ\x04\bF\x10G\"k\n" +
 	"\bJobPause\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x14\n" +
@@ -9993,7 +10287,19 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xa4#\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"J\n" +
+	"\x05Batch\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x12\n" +
+	"\x04wait\x18\x02 \x01(\x03R\x04wait\x12\x19\n" +
+	"\bby_group\x18\x03 \x01(\bR\abyGroup\"\x87\x01\n" +
+	"\vCallFailure\x12\x18\n" +
+	"\astarted\x18\x01 \x01(\x03R\astarted\x12\x12\n" +
+	"\x04half\x18\x02 \x01(\x04R\x04half\x12\"\n" +
+	"\ris_first_half\x18\x03 \x01(\bR\visFirstHalf\x12&\n" +
+	"\x0flast_was_halved\x18\x04 \x01(\bR\rlastWasHalved\"9\n" +
+	"\tGroupCall\x12\x12\n" +
+	"\x04call\x18\x01 \x01(\x04R\x04call\x12\x18\n" +
+	"\afurther\x18\x02 \x01(\x04R\afurther\"\xdb$\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -10153,7 +10459,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\fhas_children\x18\xf6\x02 \x01(\bR\vhasChildren\x12\x1a\n" +
 	"\bchild_of\x18\xf7\x02 \x01(\x04R\achildOf\x12\x19\n" +
 	"\aholders\x18\xf8\x02 \x01(\x04R\aholders\x12\x19\n" +
-	"\awatcher\x18\xf9\x02 \x01(\x04R\awatcher\"x\n" +
+	"\awatcher\x18\xf9\x02 \x01(\x04R\awatcher\x12\x18\n" +
+	"\acall_at\x18\xfc\x02 \x01(\x03R\x06callAt\x12\x13\n" +
+	"\x04call\x18\xfd\x02 \x01(\x04R\x04call\x12\x1c\n" +
+	"\tcall_size\x18\xfe\x02 \x01(\rR\bcallSize\x12%\n" +
+	"\x0ecall_is_erased\x18\xff\x02 \x01(\bR\fcallIsErased\x12A\n" +
+	"\fcall_failure\x18\x80\x03 \x01(\v2\x1d.chronos.store.v1.CallFailureR\vcallFailure\"x\n" +
 	"\x06Awaits\x129\n" +
 	"\asignals\x18\x01 \x03(\v2\x1f.chronos.store.v1.AwaitedSignalR\asignals\x123\n" +
 	"\x05lists\x18\x02 \x03(\v2\x1d.chronos.store.v1.AwaitedListR\x05lists\"\x86\x01\n" +
@@ -10217,7 +10528,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
 	"\x06failed\x18\x06 \x01(\tR\x06failed\x12\x1c\n" +
-	"\trequested\x18\a \x01(\bR\trequested\"\xf9\x02\n" +
+	"\trequested\x18\a \x01(\bR\trequested\"\xac\x03\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -10233,7 +10544,8 @@ const file_store_record_proto_rawDesc = "" +
 	" \x01(\bR\vlineHasTurn\x12\x1d\n" +
 	"\n" +
 	"line_since\x18\v \x01(\x03R\tlineSince\x12$\n" +
-	"\x0erate_allows_at\x18\f \x01(\x03R\frateAllowsAt\"\xc9\x01\n" +
+	"\x0erate_allows_at\x18\f \x01(\x03R\frateAllowsAt\x121\n" +
+	"\x05calls\x18\r \x03(\v2\x1b.chronos.store.v1.GroupCallR\x05calls\"\xc9\x01\n" +
 	"\n" +
 	"GroupSweep\x12\x14\n" +
 	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +
@@ -10243,7 +10555,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"from_group\x18\x05 \x01(\tR\tfromGroup\x12\x1b\n" +
 	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\x12\x18\n" +
-	"\arecalls\x18\a \x01(\bR\arecalls\"\xc4\x03\n" +
+	"\arecalls\x18\a \x01(\bR\arecalls\"\xf9\x03\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -10263,7 +10575,9 @@ const file_store_record_proto_rawDesc = "" +
 	"sleepUntil\x12\x1d\n" +
 	"\n" +
 	"lost_apart\x18\x0e \x01(\bR\tlostApart\x12&\n" +
-	"\x0flost_on_standby\x18\x0f \x01(\bR\rlostOnStandby\"\x1d\n" +
+	"\x0flost_on_standby\x18\x0f \x01(\bR\rlostOnStandby\x12\x1b\n" +
+	"\tcall_size\x18\x10 \x01(\rR\bcallSize\x12\x16\n" +
+	"\x06spared\x18\x11 \x01(\bR\x06spared\"\x1d\n" +
 	"\aPayload\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"D\n" +
 	"\bProgress\x12\x12\n" +
@@ -10492,7 +10806,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\vReplacement\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x120\n" +
-	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xae\x02\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xc2\x02\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -10502,7 +10816,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\x12\x18\n" +
 	"\astandby\x18\\ \x01(\bR\astandby\x12\x12\n" +
 	"\x04slot\x18] \x01(\tR\x04slot\x12\"\n" +
-	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\xcd\x03\n" +
+	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\x12\x12\n" +
+	"\x04call\x18_ \x01(\x04R\x04call\"\xf4\x03\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -10518,7 +10833,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
 	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
 	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\x12\x1b\n" +
-	"\tdisk_full\x18\x0e \x01(\bR\bdiskFull\"\xe7\x01\n" +
+	"\tdisk_full\x18\x0e \x01(\bR\bdiskFull\x12%\n" +
+	"\x0ebatch_handlers\x18\x0f \x03(\tR\rbatchHandlers\"\xe7\x01\n" +
 	"\x05Trial\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
@@ -10691,7 +11007,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fORIGIN_SCHEDULE\x10\x00\x12\x12\n" +
 	"\x0eORIGIN_TRIGGER\x10\x01\x12\x13\n" +
 	"\x0fORIGIN_BACKFILL\x10\x02\x12\x11\n" +
-	"\rORIGIN_FOLLOW\x10\x03*\xaa\x01\n" +
+	"\rORIGIN_FOLLOW\x10\x03*\xb9\x01\n" +
 	"\x04Wait\x12\r\n" +
 	"\tWAIT_NONE\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -10704,7 +11020,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*E\n" +
+	"\rWAIT_ASSIGNED\x10\x04\x12\r\n" +
+	"\tWAIT_CALL\x10\x15*E\n" +
 	"\aAwaited\x12\x10\n" +
 	"\fAWAITED_NONE\x10\x00\x12\x12\n" +
 	"\x0eAWAITED_SIGNAL\x10\x01\x12\x14\n" +
@@ -10764,7 +11081,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -10795,77 +11112,80 @@ var file_store_record_proto_goTypes = []any{
 	(*Holiday)(nil),       // 26: chronos.store.v1.Holiday
 	(*Timing)(nil),        // 27: chronos.store.v1.Timing
 	(*BackfillCount)(nil), // 28: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 29: chronos.store.v1.Execution
-	(*Awaits)(nil),        // 30: chronos.store.v1.Awaits
-	(*AwaitedSignal)(nil), // 31: chronos.store.v1.AwaitedSignal
-	(*AwaitedList)(nil),   // 32: chronos.store.v1.AwaitedList
-	(*ChildList)(nil),     // 33: chronos.store.v1.ChildList
-	(*Pass)(nil),          // 34: chronos.store.v1.Pass
-	(*Child)(nil),         // 35: chronos.store.v1.Child
-	(*Trace)(nil),         // 36: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 37: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 38: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 39: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 40: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 41: chronos.store.v1.Payload
-	(*Progress)(nil),      // 42: chronos.store.v1.Progress
-	(*Logs)(nil),          // 43: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 44: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 45: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 46: chronos.store.v1.Steps
-	(*StepChange)(nil),    // 47: chronos.store.v1.StepChange
-	(*OwnFailure)(nil),    // 48: chronos.store.v1.OwnFailure
-	(*Step)(nil),          // 49: chronos.store.v1.Step
-	(*StepError)(nil),     // 50: chronos.store.v1.StepError
-	(*ErrorValue)(nil),    // 51: chronos.store.v1.ErrorValue
-	(*ChangeGroup)(nil),   // 52: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 53: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 54: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 55: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 56: chronos.store.v1.ErasureRounds
-	(*Notable)(nil),       // 57: chronos.store.v1.Notable
-	(*NotableList)(nil),   // 58: chronos.store.v1.NotableList
-	(*Pruned)(nil),        // 59: chronos.store.v1.Pruned
-	(*Events)(nil),        // 60: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 61: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 62: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 63: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 64: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 65: chronos.store.v1.Kind
-	(*Counts)(nil),        // 66: chronos.store.v1.Counts
-	(*Activity)(nil),      // 67: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 68: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 69: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 70: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 71: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 72: chronos.store.v1.Started
-	(*Follower)(nil),      // 73: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 74: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 75: chronos.store.v1.Parent
-	(*Lock)(nil),          // 76: chronos.store.v1.Lock
-	(*Held)(nil),          // 77: chronos.store.v1.Held
-	(*Sweep)(nil),         // 78: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 79: chronos.store.v1.Replacement
-	(*Active)(nil),        // 80: chronos.store.v1.Active
-	(*Session)(nil),       // 81: chronos.store.v1.Session
-	(*Trial)(nil),         // 82: chronos.store.v1.Trial
-	(*JobLimit)(nil),      // 83: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 84: chronos.store.v1.Failing
-	(*Applied)(nil),       // 85: chronos.store.v1.Applied
-	(*Format)(nil),        // 86: chronos.store.v1.Format
-	(*Answers)(nil),       // 87: chronos.store.v1.Answers
-	(*Answer)(nil),        // 88: chronos.store.v1.Answer
-	(*Reference)(nil),     // 89: chronos.store.v1.Reference
-	(*Fence)(nil),         // 90: chronos.store.v1.Fence
-	(*Backup)(nil),        // 91: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 92: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 93: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 94: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 95: chronos.store.v1.Restored
-	(*Retention)(nil),     // 96: chronos.store.v1.Retention
-	(*Opaque)(nil),        // 97: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 98: chronos.store.v1.Loading
-	(*BareKey)(nil),       // 99: chronos.store.v1.BareKey
+	(*Batch)(nil),         // 29: chronos.store.v1.Batch
+	(*CallFailure)(nil),   // 30: chronos.store.v1.CallFailure
+	(*GroupCall)(nil),     // 31: chronos.store.v1.GroupCall
+	(*Execution)(nil),     // 32: chronos.store.v1.Execution
+	(*Awaits)(nil),        // 33: chronos.store.v1.Awaits
+	(*AwaitedSignal)(nil), // 34: chronos.store.v1.AwaitedSignal
+	(*AwaitedList)(nil),   // 35: chronos.store.v1.AwaitedList
+	(*ChildList)(nil),     // 36: chronos.store.v1.ChildList
+	(*Pass)(nil),          // 37: chronos.store.v1.Pass
+	(*Child)(nil),         // 38: chronos.store.v1.Child
+	(*Trace)(nil),         // 39: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 40: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 41: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 42: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 43: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 44: chronos.store.v1.Payload
+	(*Progress)(nil),      // 45: chronos.store.v1.Progress
+	(*Logs)(nil),          // 46: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 47: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 48: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 49: chronos.store.v1.Steps
+	(*StepChange)(nil),    // 50: chronos.store.v1.StepChange
+	(*OwnFailure)(nil),    // 51: chronos.store.v1.OwnFailure
+	(*Step)(nil),          // 52: chronos.store.v1.Step
+	(*StepError)(nil),     // 53: chronos.store.v1.StepError
+	(*ErrorValue)(nil),    // 54: chronos.store.v1.ErrorValue
+	(*ChangeGroup)(nil),   // 55: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 56: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 57: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 58: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 59: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 60: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 61: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 62: chronos.store.v1.Pruned
+	(*Events)(nil),        // 63: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 64: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 65: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 66: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 67: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 68: chronos.store.v1.Kind
+	(*Counts)(nil),        // 69: chronos.store.v1.Counts
+	(*Activity)(nil),      // 70: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 71: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 72: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 73: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 74: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 75: chronos.store.v1.Started
+	(*Follower)(nil),      // 76: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 77: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 78: chronos.store.v1.Parent
+	(*Lock)(nil),          // 79: chronos.store.v1.Lock
+	(*Held)(nil),          // 80: chronos.store.v1.Held
+	(*Sweep)(nil),         // 81: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 82: chronos.store.v1.Replacement
+	(*Active)(nil),        // 83: chronos.store.v1.Active
+	(*Session)(nil),       // 84: chronos.store.v1.Session
+	(*Trial)(nil),         // 85: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 86: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 87: chronos.store.v1.Failing
+	(*Applied)(nil),       // 88: chronos.store.v1.Applied
+	(*Format)(nil),        // 89: chronos.store.v1.Format
+	(*Answers)(nil),       // 90: chronos.store.v1.Answers
+	(*Answer)(nil),        // 91: chronos.store.v1.Answer
+	(*Reference)(nil),     // 92: chronos.store.v1.Reference
+	(*Fence)(nil),         // 93: chronos.store.v1.Fence
+	(*Backup)(nil),        // 94: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 95: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 96: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 97: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 98: chronos.store.v1.Restored
+	(*Retention)(nil),     // 99: chronos.store.v1.Retention
+	(*Opaque)(nil),        // 100: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 101: chronos.store.v1.Loading
+	(*BareKey)(nil),       // 102: chronos.store.v1.BareKey
 }
 var file_store_record_proto_depIdxs = []int32{
 	17, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -10877,79 +11197,82 @@ var file_store_record_proto_depIdxs = []int32{
 	16, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
 	15, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	16, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
-	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	18, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	18, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	14, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	14, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
-	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	59, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
-	23, // 17: chronos.store.v1.Schedule.pauses:type_name -> chronos.store.v1.JobPause
-	22, // 18: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
-	27, // 19: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
-	27, // 20: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
-	26, // 21: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
-	25, // 22: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
-	6,  // 23: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
-	4,  // 24: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
-	5,  // 25: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
-	7,  // 26: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	40, // 27: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
-	1,  // 28: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	42, // 29: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	36, // 30: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	13, // 31: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	10, // 32: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
-	27, // 33: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
-	9,  // 34: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
-	8,  // 35: chronos.store.v1.Execution.awaited:type_name -> chronos.store.v1.Awaited
-	31, // 36: chronos.store.v1.Awaits.signals:type_name -> chronos.store.v1.AwaitedSignal
-	32, // 37: chronos.store.v1.Awaits.lists:type_name -> chronos.store.v1.AwaitedList
-	34, // 38: chronos.store.v1.ChildList.count:type_name -> chronos.store.v1.Pass
-	34, // 39: chronos.store.v1.ChildList.cancel:type_name -> chronos.store.v1.Pass
-	34, // 40: chronos.store.v1.ChildList.release:type_name -> chronos.store.v1.Pass
-	34, // 41: chronos.store.v1.ChildList.forget:type_name -> chronos.store.v1.Pass
-	4,  // 42: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 43: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	44, // 44: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	49, // 45: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	49, // 46: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
-	48, // 47: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
-	47, // 48: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
-	49, // 49: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
-	50, // 50: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
-	8,  // 51: chronos.store.v1.Step.awaited:type_name -> chronos.store.v1.Awaited
-	51, // 52: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
-	53, // 53: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	12, // 54: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	11, // 55: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
-	65, // 56: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	68, // 57: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	68, // 58: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	71, // 59: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	72, // 60: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	15, // 61: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	75, // 62: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	16, // 63: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 64: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 65: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	79, // 66: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 67: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	13, // 68: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	16, // 69: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	84, // 70: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	83, // 71: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	82, // 72: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
-	88, // 73: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	92, // 74: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	95, // 75: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	92, // 76: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	77, // [77:77] is the sub-list for method output_type
-	77, // [77:77] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	29, // 9: chronos.store.v1.Definition.batch:type_name -> chronos.store.v1.Batch
+	16, // 10: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	0,  // 11: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
+	18, // 12: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	18, // 13: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	14, // 14: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	14, // 15: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	4,  // 16: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
+	62, // 17: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	23, // 18: chronos.store.v1.Schedule.pauses:type_name -> chronos.store.v1.JobPause
+	22, // 19: chronos.store.v1.GroupSchedule.state:type_name -> chronos.store.v1.Schedule
+	27, // 20: chronos.store.v1.GroupSchedule.timing:type_name -> chronos.store.v1.Timing
+	27, // 21: chronos.store.v1.GroupSchedule.former:type_name -> chronos.store.v1.Timing
+	26, // 22: chronos.store.v1.GroupSchedule.earlier_holidays:type_name -> chronos.store.v1.Holiday
+	25, // 23: chronos.store.v1.GroupSchedule.lapses:type_name -> chronos.store.v1.Lapse
+	6,  // 24: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
+	4,  // 25: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
+	5,  // 26: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
+	7,  // 27: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
+	43, // 28: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	1,  // 29: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
+	45, // 30: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	39, // 31: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	13, // 32: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	10, // 33: chronos.store.v1.Execution.obligation:type_name -> chronos.store.v1.Obligation
+	27, // 34: chronos.store.v1.Execution.range_timings:type_name -> chronos.store.v1.Timing
+	9,  // 35: chronos.store.v1.Execution.redriven:type_name -> chronos.store.v1.Redriven
+	8,  // 36: chronos.store.v1.Execution.awaited:type_name -> chronos.store.v1.Awaited
+	30, // 37: chronos.store.v1.Execution.call_failure:type_name -> chronos.store.v1.CallFailure
+	34, // 38: chronos.store.v1.Awaits.signals:type_name -> chronos.store.v1.AwaitedSignal
+	35, // 39: chronos.store.v1.Awaits.lists:type_name -> chronos.store.v1.AwaitedList
+	37, // 40: chronos.store.v1.ChildList.count:type_name -> chronos.store.v1.Pass
+	37, // 41: chronos.store.v1.ChildList.cancel:type_name -> chronos.store.v1.Pass
+	37, // 42: chronos.store.v1.ChildList.release:type_name -> chronos.store.v1.Pass
+	37, // 43: chronos.store.v1.ChildList.forget:type_name -> chronos.store.v1.Pass
+	31, // 44: chronos.store.v1.Group.calls:type_name -> chronos.store.v1.GroupCall
+	4,  // 45: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 46: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	47, // 47: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	52, // 48: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	52, // 49: chronos.store.v1.Steps.unhandled:type_name -> chronos.store.v1.Step
+	51, // 50: chronos.store.v1.Steps.own_failure:type_name -> chronos.store.v1.OwnFailure
+	50, // 51: chronos.store.v1.Steps.changes:type_name -> chronos.store.v1.StepChange
+	52, // 52: chronos.store.v1.StepChange.step:type_name -> chronos.store.v1.Step
+	53, // 53: chronos.store.v1.Step.error:type_name -> chronos.store.v1.StepError
+	8,  // 54: chronos.store.v1.Step.awaited:type_name -> chronos.store.v1.Awaited
+	54, // 55: chronos.store.v1.StepError.values:type_name -> chronos.store.v1.ErrorValue
+	56, // 56: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	12, // 57: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	11, // 58: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	68, // 59: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	71, // 60: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	71, // 61: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	74, // 62: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	75, // 63: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	15, // 64: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	78, // 65: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	16, // 66: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 67: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 68: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	82, // 69: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 70: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	13, // 71: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	16, // 72: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	87, // 73: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	86, // 74: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	85, // 75: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	91, // 76: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	95, // 77: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	98, // 78: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	95, // 79: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -10963,7 +11286,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   86,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

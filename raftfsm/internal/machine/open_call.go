@@ -1,0 +1,303 @@
+package machine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The items of a job with a Batch share calls. The contenders of its groups wait in the job's call queue, and the other
+// items behind them in their groups. When a call is due, one contender leaves as its opener, and waits for a slot, a rate
+// and a node like any execution. Only then does it take others along (fill_call.go). So all limits count calls, and
+// a call fills up while it waits.
+//
+// A job has one opener at a time, or the openers would have nobody left to take. With Batch.ByGroup, each group has its own.
+//
+// An entry looks only at the jobs that it has changed. All else is left to the job's timer, so a restart changes nothing.
+
+const (
+	callQueuePrefix = "call:"
+
+	// retriesGather is how long a retry waits for those that have failed with it, which may come in the next entry.
+	retriesGather = second / 10
+	// deadlineMarginMax is how long before a deadline a call is due, so that it is not lost to a late planner.
+	deadlineMarginMax = 5 * second
+)
+
+func callQueue(job string) string { return callQueuePrefix + job }
+
+// sharesCalls reports whether an execution waits for others before it asks for a node.
+func sharesCalls(def *store.Definition, x *store.Execution) bool {
+	return def.GetBatch() != nil && isGrouped(x) && !boundToNode(x)
+}
+
+// isOpener reports whether an execution has left the call queue, and is on its way to a node.
+func isOpener(x *store.Execution) bool {
+	return x.GetCallAt() != never && (x.Wait == waitsAtKey || x.Wait == waitsForNode)
+}
+
+// callTime returns when the call is due for which the contender of a group begins to wait.
+func (e *entry) callTime(def *store.Definition, g groupState, x *store.Execution) int64 {
+	if def.Batch.ByGroup && (countReady(def, g, x) >= def.Batch.Size || isAloneInCall(def, x)) {
+		return e.now
+	}
+	since := max(x.ReadyAt, x.CreatedAt)
+	at := since + def.Batch.Wait
+	if wasAttempted(x) || g.Retries > 0 { // it has had its wait
+		at = min(at, e.now+retriesGather)
+	}
+	deadlines := []int64{store.ExpiryOf(def, x), x.DeadlineAt}
+	for _, within := range []int64{def.Expires, def.StartDeadline} {
+		if within > 0 && g.InLine > 0 { // an item in the line may have an earlier time than x
+			deadlines = append(deadlines, g.LineSince+within)
+		}
+	}
+	for _, deadline := range deadlines {
+		if deadline != never {
+			at = min(at, deadline-min(max(deadline-since, 0)/2, deadlineMarginMax))
+		}
+	}
+	return max(at, 1) // 0 is never
+}
+
+// countReady counts the items that a group could give to a call that begins with its contender.
+func countReady(def *store.Definition, g groupState, contender *store.Execution) int64 {
+	if isAloneInCall(def, contender) {
+		return 1
+	}
+	if awaitsRetry := g.Active > 1+g.Retries; awaitsRetry && keepsOrder(def, contender) {
+		return int64(1 + g.Retries)
+	}
+	return int64(1 + g.Retries + g.InLine)
+}
+
+// mayHastenCall reports whether the items behind a group's contender can make its call due earlier.
+func mayHastenCall(def *store.Definition, g groupState) bool {
+	if def.GetBatch() == nil {
+		return false
+	}
+	mayBeFull := def.Batch.ByGroup && int64(g.size()) >= def.Batch.Size
+	return mayBeFull || g.Retries > 0 || def.Expires > 0 || def.StartDeadline > 0
+}
+
+// hastenCall gives the contender of a changed group an earlier time for its call, if the group calls for that.
+func (e *entry) hastenCall(job *jobState, g groupState) error {
+	def := job.definition()
+	if !mayHastenCall(def, g) {
+		return nil
+	}
+	c, err := e.loadMember(g.id, g.Contender)
+	if err != nil || c.x.Wait != waitsForCall || c.x.CallAt <= e.now {
+		return err
+	}
+	at := e.callTime(def, g, c.x)
+	if at >= c.x.CallAt {
+		return nil
+	}
+	rank := c.x.Rank
+	if err := e.stopWaiting(job, c.exec, c.x); err != nil {
+		return err
+	}
+	return e.enterCallQueue(job, c.exec, c.x, at, rank)
+}
+
+// noteCallQueue has openCalls look at a job. at is the time for the call of an item that has just entered the queue, or never.
+func (e *entry) noteCallQueue(job string, at int64) {
+	if e.callQueues == nil {
+		e.callQueues = map[string]int64{}
+	}
+	old := e.callQueues[job]
+	e.callQueues[job] = min(cmp.Or(old, at), cmp.Or(at, old))
+}
+
+// openCall carries out the planner's notice that the timer of a job has run out.
+func (e *entry) openCall(job *jobState, c *command.OpenCall) (*command.Result, error) {
+	if job.state.CallAt != c.At || c.At == never {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	if err := e.setCallTimer(job, never); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(job)
+}
+
+// openCalls sends out the openers of the calls that are due, and sets the timers for the others.
+func (e *entry) openCalls() error {
+	if len(e.callQueues) == 0 {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(e.callQueues)) {
+		if e.atWorkLimit() {
+			e.continueInNextEntry()
+			return nil
+		}
+		job, err := e.loadJob(id)
+		if err != nil {
+			return err
+		}
+		timer, err := e.openCallsOf(job, e.callQueues[id])
+		if err == nil {
+			err = e.saveCallTimer(job, timer)
+		}
+		if err != nil {
+			return err
+		}
+		delete(e.callQueues, id)
+	}
+	return nil
+}
+
+// openCallsOf opens the due calls of a job, and returns when to look again. newest is the earliest time for a call among
+// the items that this entry has queued.
+func (e *entry) openCallsOf(job *jobState, newest int64) (timer int64, err error) {
+	batch := job.definitionOrNil().GetBatch()
+	if batch == nil || job.state.Paused { // a sweep or a deletion empties the queue, and a resume changes the job
+		return never, nil
+	}
+	for e.m.waitingForCall[job.id] > 0 {
+		if e.atWorkLimit() {
+			return e.now, nil
+		}
+		var at int64
+		if batch.ByGroup {
+			at, err = e.firstCallTime(job)
+		} else {
+			at, err = e.sharedCallTime(job, newest)
+		}
+		if err != nil || at == never || at > e.now {
+			return at, err
+		}
+		if err := e.sendOpener(job); err != nil {
+			return never, err
+		}
+	}
+	return never, nil
+}
+
+// dueTimeOf returns when the call of a queued item is due. A time beyond its wait is from a clock that ran ahead.
+func (e *entry) dueTimeOf(job *jobState, x *store.Execution) int64 {
+	if x.CallAt > e.now+job.definition().Batch.Wait+rateSlack {
+		return e.now
+	}
+	return x.CallAt
+}
+
+// firstCallTime returns when the next call of a job with Batch.ByGroup is due.
+func (e *entry) firstCallTime(job *jobState) (int64, error) {
+	_, first, err := e.firstQueued(callQueue(job.id))
+	if err != nil {
+		return never, err
+	}
+	return e.dueTimeOf(job, first), nil
+}
+
+// sharedCallTime returns when the next call of a job without Batch.ByGroup is due, never while it has an opener.
+func (e *entry) sharedCallTime(job *jobState, newest int64) (int64, error) {
+	if job.state.Opener != "" {
+		if opener, err := e.tx.Execution(job.id, job.state.Opener); err != nil || isOpener(opener) {
+			return never, err
+		}
+	}
+	def := job.definition()
+	if int64(e.m.waitingForCall[job.id]) >= def.Batch.Size {
+		return e.now, nil
+	}
+	mostReady := int64(job.state.ActiveGrouped+job.state.Queued) - int64(len(e.m.attempts[job.id]))
+	if timer := job.state.CallAt; timer > e.now && mostReady < def.Batch.Size { // saves reading the queue for each new item
+		return min(timer, cmp.Or(newest, timer)), nil
+	}
+	queued, err := e.queueHead(callQueue(job.id), def.Batch.Size)
+	if err != nil {
+		return never, err
+	}
+	var ready int64
+	due := int64(store.Forever)
+	for _, w := range queued {
+		x, g, err := e.loadContender(job, w)
+		if err != nil {
+			return never, err
+		}
+		ready += countReady(def, g, x)
+		due = min(due, e.dueTimeOf(job, x))
+		if ready >= def.Batch.Size || due <= e.now {
+			return e.now, nil
+		}
+	}
+	return due, nil
+}
+
+// loadContender reads an item of the call queue, and its group.
+func (e *entry) loadContender(job *jobState, w store.WaitingEntry) (x *store.Execution, g groupState, err error) {
+	if x, err = e.loadWaiting(job.id, w.Exec, waitsForCall); err == nil {
+		g, err = e.loadGroup(groupOf(job, x))
+	}
+	return x, g, err
+}
+
+// sendOpener has the first item of the call queue ask for a slot and a node.
+func (e *entry) sendOpener(job *jobState) error {
+	w, x, err := e.firstQueued(callQueue(job.id))
+	if err != nil {
+		return err
+	}
+	if err := e.stopWaiting(job, w.Exec, x); err != nil {
+		return err
+	}
+	job.state.Opener = w.Exec
+	if err := e.placeOrPostponeIfTooBig(job, w.Exec, x, (*entry).queueForSlotOrNode); err != nil {
+		return err
+	}
+	e.countWorkOf(job, x)
+	return e.saveJob(job)
+}
+
+// deferCalls leaves the call queues that this entry has not got to, to the timers of their jobs.
+func (e *entry) deferCalls() error {
+	for _, id := range slices.Sorted(maps.Keys(e.callQueues)) {
+		job, err := e.loadJob(id)
+		if err == nil {
+			err = e.saveCallTimer(job, e.timerForFreshLook(job))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	e.callQueues = nil
+	return nil
+}
+
+// timerForFreshLook returns the timer with which the call queue of a job is looked at as soon as possible.
+func (e *entry) timerForFreshLook(job *jobState) int64 {
+	if !job.exists() || e.m.waitingForCall[job.id] == 0 {
+		return never
+	}
+	return min(cmp.Or(job.state.CallAt, e.now), e.now)
+}
+
+// saveCallTimer is setCallTimer for a job that is saved already.
+func (e *entry) saveCallTimer(job *jobState, at int64) error {
+	if at == job.state.CallAt {
+		return nil
+	}
+	if err := e.setCallTimer(job, at); err != nil {
+		return err
+	}
+	return e.writeSchedule(job.id, job.state)
+}
+
+// setCallTimer sets when the planner sends OpenCall for a job. The caller saves the job.
+func (e *entry) setCallTimer(job *jobState, at int64) error {
+	if old := job.state.CallAt; old != never {
+		if err := e.tx.DeleteDue(store.DueEntry{At: old, Kind: store.DueCall, Job: job.id}); err != nil {
+			return err
+		}
+	}
+	job.state.CallAt = at
+	if at == never {
+		return nil
+	}
+	return e.putDue(store.DueEntry{At: at, Kind: store.DueCall, Job: job.id}, job.definitionOrNil())
+}
