@@ -36,6 +36,9 @@ type Call struct {
 // most for Options.StuckAfter. To report failed executions, use Options.OnFailure: an execution can also fail outside
 // an attempt.
 //
+// For a [BatchQueue], it wraps each call once. Call.Execution is then the call's first item, and the function receives
+// the result of the call as a whole, which is never Final.
+//
 // Both return values may be nil. A panic in either function is logged and does not affect the
 // attempt.
 type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
@@ -44,7 +47,11 @@ type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
 func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
 	if s.options.OnFailure != nil {
 		out = append(out, func(ctx context.Context, a *dispatch.Attempt, _ http.Header) (context.Context, func(dispatch.Result)) {
-			return ctx, func(res dispatch.Result) { s.reportIfFinal(a, res) }
+			return ctx, func(res dispatch.Result) {
+				for _, one := range agent.ResultsOf(a, res) {
+					s.reportIfFinal(one.Attempt, one.Result)
+				}
+			}
 		})
 	}
 	for _, fn := range s.options.Around {

@@ -51,10 +51,16 @@ func (j *TypedJob[T]) AwaitAll(ctx context.Context, name string, payloads []T, r
 	if h == nil {
 		return Children{}, invalid("ctx", "is not the context of a handler of this job's scheduler")
 	}
+	if err := h.refuseInBatch("AwaitAll"); err != nil {
+		return Children{}, err
+	}
 	w := &childWait{s: j.s, parent: h, defined: j.defined, name: name, count: len(payloads)}
 	w.request = func(i int) (req TriggerRequest, _ error) {
 		if request != nil {
 			req = request(payloads[i])
+		}
+		if req.Timeout != 0 && j.defined.takesCalls {
+			return req, invalid("TriggerRequest.Timeout", "is not possible in job %q, whose items share calls; set Job.Timeout", j.defined.job.ID)
 		}
 		return req, encodePayload(&req, payloads[i])
 	}

@@ -463,6 +463,7 @@ func (d *declaration) putJobs(ctx context.Context) error {
 	var returned []*raftfsm.Put
 	err := d.CommitEach(ctx, commit.Changes{
 		Count: len(d.jobs),
+		Needs: func(i int) commit.Need { return d.jobs[i].need() },
 		Job:   func(i int) string { return d.jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			cmd, err := d.putCommand(ctx, i, old)

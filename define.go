@@ -53,12 +53,17 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 //		ID: "mail", Parallel: 10, Retry: chronos.Retry{MaxAttempts: 20}, Timeout: 30 * time.Minute,
 //	}, func(ctx context.Context, _ chronos.Execution, m Mail) error { return sendMail(ctx, m) })
 func Queue[T any](s *Scheduler, id string, fn func(ctx context.Context, payload T) error) *TypedJob[T] {
-	job := Job{ID: id, Parallel: 10, Retry: Retry{MaxAttempts: 20}, Timeout: 30 * time.Minute}
+	job := Job{ID: id, Parallel: queueParallel, Retry: Retry{MaxAttempts: usualAttempts}, Timeout: queueTimeout}
 	if fn == nil {
 		return defineAt[T](placeOfCall(), s, job, nil)
 	}
 	return defineAt(placeOfCall(), s, job, func(ctx context.Context, _ Execution, payload T) error { return fn(ctx, payload) })
 }
+
+const (
+	queueParallel = 10
+	queueTimeout  = 30 * time.Minute
+)
 
 // Define registers a job with its options and its function, whose typed payload is stored as JSON. Call it at every start,
 // before Run. For a job without a payload, T is struct{}. [Scheduler.Func] and [Queue] are its short forms.
@@ -95,6 +100,19 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 
 // defineAt is Define for a call at place, a file and line.
 func defineAt[T any](place string, s *Scheduler, job Job, fn func(context.Context, Execution, T) error) *TypedJob[T] {
+	d := newTypedJob[T](place, job)
+	if job.Batch != (Batch{}) {
+		d.mistake = invalid("Job.Batch", "is for BatchQueue; the function of Define takes one item")
+	}
+	if fn == nil {
+		d.mistake = invalid("fn", "is nil")
+	}
+	s.define(d, decoding(fn))
+	return &TypedJob[T]{s, d}
+}
+
+// newTypedJob checks a job whose payload is a T.
+func newTypedJob[T any](place string, job Job) *definedJob {
 	if job.Overlap == "" && job.TriggerOverlap == "" {
 		job.TriggerOverlap = OverlapQueue
 	}
@@ -110,11 +128,7 @@ func defineAt[T any](place string, s *Scheduler, job Job, fn func(context.Contex
 	if _, err := typedjson.Decode[T](job.Payload); err != nil && d.mistake == nil {
 		d.mistake = invalid("Job.Payload", "%v", err)
 	}
-	if fn == nil {
-		d.mistake = invalid("fn", "is nil")
-	}
-	s.define(d, decoding(fn))
-	return &TypedJob[T]{s, d}
+	return d
 }
 
 // decoding returns the handler that calls fn with the decoded payload.
@@ -128,7 +142,7 @@ func decoding[T any](fn func(context.Context, Execution, T) error) Handler {
 	}
 }
 
-// TypedJob enqueues and schedules work for a job whose payload is a T. [Queue] and [Define] return it. Its methods are safe
+// TypedJob enqueues and schedules work for a job whose payload is a T. [Queue], [BatchQueue] and [Define] return it. Its methods are safe
 // for concurrent use, and work before Run: they create the job if it is missing. Only Run updates the definition of an
 // existing job.
 type TypedJob[T any] struct {
@@ -247,6 +261,7 @@ type definedJob struct {
 	entry   roster.Entry // of a call without a mistake
 
 	hasNoFields bool // the type of its payload has none
+	takesCalls  bool // its handler takes many items
 
 	refusal  error // why the stored state does not allow the job; definitions.mu guards it
 	declared atomic.Bool
@@ -311,7 +326,7 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 		l.byID[job.ID] = d
 	}
 	if d.mistake == nil {
-		d.mistake = s.register(job.Handler, job.ID, h)
+		d.mistake = s.register(job.Handler, job.ID, h, d.takesCalls)
 	}
 	if l.caughtUp != nil {
 		if job.Labels == nil {
@@ -529,7 +544,7 @@ func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roste
 	for _, d := range good {
 		d.declared.Store(true)
 	}
-	return &all, nil
+	return &all, s.agent.AnnounceCalls() // a job may just have raised the feature level
 }
 
 // removerOf returns DeclareOptions.Remove for a pass. It reads the rosters when it is first asked, because the search

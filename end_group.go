@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -33,7 +34,8 @@ func (s *Scheduler) EndGroup(ctx context.Context, job, group string) error {
 	if err != nil {
 		return err
 	}
-	if h := s.callingHandler(ctx); h != nil && ((h.attempt.Job == job && h.attempt.Group == group) || h.descendsFrom("", group)) {
+	isEnded := func(at *dispatch.Attempt) bool { return at.Job == job && at.Group == group }
+	if h := s.callingHandler(ctx); h != nil && (slices.ContainsFunc(h.attempts(), isEnded) || h.descendsFrom("", group)) {
 		ctx = context.WithoutCancel(ctx) // the call cancels that handler
 	}
 	e := groupEnding{Call: c, s: s, q: Query{Job: job, Group: group}}

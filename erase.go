@@ -50,9 +50,11 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	q := Query{Group: group}
 	ctx = s.outliveOwnErasure(ctx, q)
 	e := s.newErasure(c)
-	if caller := s.callingHandler(ctx); caller != nil && caller.isReachedBy(q) {
-		e.caller = caller.attempt.ID
-		e.paused[caller.attempt.Job] = true // a real pause would hold its retry
+	if caller := s.callingHandler(ctx); caller != nil {
+		if at := caller.reachedBy(q); at != nil {
+			e.caller = at.ID
+			e.paused[at.Job] = true // a real pause would hold its retry
+		}
 	}
 	if err := s.eraseRows(ctx, c, group); err != nil { // first, because without its key, a row that is an item would run again
 		return 0, err

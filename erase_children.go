@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -61,8 +62,12 @@ func (e *erasure) removeLists(ctx context.Context, lists []uint64) error {
 }
 
 // descendsFrom reports whether the handler's execution has an ancestor with a job or a group. Either may be "".
-func (c *handlerCall) descendsFrom(job, group string) (descends bool) {
-	ownJob, exec, _ := store.SplitID(c.attempt.ID)
+func (c *handlerCall) descendsFrom(job, group string) bool {
+	return slices.ContainsFunc(c.attempts(), func(at *dispatch.Attempt) bool { return c.hasAncestor(at, job, group) })
+}
+
+func (c *handlerCall) hasAncestor(at *dispatch.Attempt, job, group string) (descends bool) {
+	ownJob, exec, _ := store.SplitID(at.ID)
 	_ = c.node.commits.View(func(r *store.Reader) error { // the caller fails next if the state cannot be read
 		x, _ := r.Execution(ownJob, exec)
 		l, err := r.ChildList(x.GetChildOf())

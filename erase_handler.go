@@ -3,6 +3,8 @@ package chronos
 import (
 	"context"
 	"fmt"
+
+	"github.com/chronos-go/chronos/dispatch"
 )
 
 // This file keeps a running handler from bringing back data that was just erased, for example by triggering a job for a
@@ -25,13 +27,36 @@ func (c *handlerCall) sender() (string, error) {
 		return "", nil
 	}
 	if c.isErased() {
-		return "", fmt.Errorf("%w: execution %s was removed", ErrFenced, c.attempt.ID)
+		return "", fmt.Errorf("%w: %s was removed", ErrFenced, c.erasedName())
 	}
-	return c.attempt.ID, nil
+	return c.attempts()[0].ID, nil
+}
+
+func (c *handlerCall) erasedName() string {
+	if c.batch != nil {
+		return "an item of this call"
+	}
+	return "execution " + c.attempt.ID
+}
+
+// attempts returns the attempts of the executions that the handler works on. There is at least one.
+func (c *handlerCall) attempts() (all []*dispatch.Attempt) {
+	if c.batch != nil {
+		for _, it := range c.batch.Items() {
+			all = append(all, it.Attempt)
+		}
+	}
+	if len(all) == 0 {
+		all = append(all, c.attempt)
+	}
+	return all
 }
 
 // isErased reports whether the handler's execution is gone. An erasure ends the context, so most calls need no read.
 func (c *handlerCall) isErased() bool {
+	if c.batch != nil {
+		return c.batch.IsErased()
+	}
 	return c.ctx.Err() != nil && c.node.agent.IsRemoved(c.attempt)
 }
 
@@ -43,10 +68,15 @@ func (c *handlerCall) detachUnlessErased() {
 	}
 }
 
-// isReachedBy reports whether the erasure of the group or job in q removes the handler's execution.
-func (c *handlerCall) isReachedBy(q Query) bool {
+// reachedBy returns an attempt of the handler whose execution the erasure of the group or job in q removes, nil if there is none.
+func (c *handlerCall) reachedBy(q Query) *dispatch.Attempt {
 	selects := func(job, group string) bool { return q.Job == job || (q.Group != "" && q.Group == group) }
-	return selects(c.attempt.Job, c.attempt.Group) || (c.actsOn != nil && selects(c.actsOn.Job, c.actsOn.Group))
+	for _, at := range c.attempts() {
+		if selects(at.Job, at.Group) || (c.actsOn != nil && selects(c.actsOn.Job, c.actsOn.Group)) {
+			return at
+		}
+	}
+	return nil
 }
 
 // outliveOwnErasure returns the context for an erasure of the group or job in q. A handler that erases its own
@@ -54,7 +84,7 @@ func (c *handlerCall) isReachedBy(q Query) bool {
 // and the handler may add items afterwards.
 func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Context {
 	c := s.callingHandler(ctx)
-	if c == nil || (!c.isReachedBy(q) && !c.descendsFrom(q.Job, q.Group)) {
+	if c == nil || (c.reachedBy(q) == nil && !c.descendsFrom(q.Job, q.Group)) {
 		return ctx
 	}
 	c.detached.Store(true)

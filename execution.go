@@ -220,7 +220,7 @@ const (
 	OriginFollow   Origin = "follow" // other executions ended (Job.Follow)
 )
 
-// Waiting says what a pending execution waits for.
+// Waiting says what a pending execution waits for. An item of a [BatchQueue] that waits for its call has "batch".
 type Waiting string
 
 // What a pending execution can wait for.
@@ -235,6 +235,8 @@ const (
 	WaitingGroupRate Waiting = "group_rate" // the time at which Concurrency.RatePerGroup lets its group go on
 	WaitingSignal    Waiting = "signal"     // a signal, or the timeout of its Await
 	WaitingChildren  Waiting = "children"   // the end of the children of its AwaitAll
+
+	waitingBatch Waiting = "batch"
 )
 
 var (
@@ -265,7 +267,7 @@ var (
 		store.Wait_WAIT_ROOM:  WaitingCapacity, store.Wait_WAIT_INSTANT: WaitingInstant,
 		store.Wait_WAIT_OVERLAP: WaitingOverlap, store.Wait_WAIT_KEY: WaitingKey, store.Wait_WAIT_ASSIGNED: WaitingInstant,
 		store.Wait_WAIT_TURN: WaitingOverlap, store.Wait_WAIT_TRIGGER: WaitingInstant,
-		store.Wait_WAIT_PAUSE: WaitingPaused,
+		store.Wait_WAIT_PAUSE: WaitingPaused, store.Wait_WAIT_CALL: waitingBatch,
 	}
 )
 

@@ -38,15 +38,15 @@ type Handler func(ctx context.Context, x Execution) error
 // Handle registers the function that jobs name as their Handler. You may call it at any time, but only once for each
 // name. An execution waits until a running node has its handler.
 func (s *Scheduler) Handle(name string, h Handler) error {
-	if err := s.register(name, "", h); err != nil {
+	if err := s.register(name, "", h, false); err != nil {
 		return err
 	}
 	return s.agent.AnnounceHandlers()
 }
 
 // register checks a handler and adds it to the dispatcher, without telling the other nodes. job is the job for
-// which Func or Define registers it, "" for Handle.
-func (s *Scheduler) register(name, job string, h Handler) error {
+// which Func or Define registers it, "" for Handle. takesCalls says that it is the handler of a BatchQueue.
+func (s *Scheduler) register(name, job string, h Handler, takesCalls bool) error {
 	if name == "" {
 		return invalid("name", "is required")
 	}
@@ -61,14 +61,17 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	}
 	node := &handlerNode{
 		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, commits: s.commits, parents: s.Parents,
-		steps: s.stepsNode(), log: s.log,
+		steps: s.stepsNode(), log: s.log, warnOnce: s.eventLog.WarnOnce,
 	}
-	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
+	err := s.agent.Handle(name, takesCalls, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
 		if err != nil {
 			return err
 		}
 		defer call.detachUnlessErased()
+		if takesCalls {
+			return call.runBatch(h)
+		}
 		return call.run(h)
 	})
 	if err != nil {
@@ -117,7 +120,7 @@ func (e *undecodableError) Unwrap() error { return e.error }
 // replaces it. While the attempt runs, Scheduler.InterimLogs has it, and afterwards Execution.Output. Outside a
 // handler it does nothing.
 func SetOutput(ctx context.Context, b []byte) {
-	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && !c.warnsInBatch("SetOutput") {
 		c.attempt.SetOutput(b)
 		c.node.agent.SetInterimOutput(c.attempt, b, c.node.maxOutput)
 	}
@@ -144,6 +147,7 @@ type handlerNode struct {
 	parents   func(ctx context.Context, id string) iter.Seq2[Parent, error]
 	steps     steps.Node
 	log       *slog.Logger
+	warnOnce  func(job, message string, args ...any)
 
 	warnOfOldMember sync.Once
 }
@@ -152,6 +156,7 @@ type handlerNode struct {
 type handlerCall struct {
 	node           *handlerNode
 	attempt        *dispatch.Attempt
+	batch          *agent.Call           // nil unless the handler takes many items; attempt then stands for all of them
 	ctx            context.Context       // of the attempt
 	lastCheckpoint *store.Checkpoint     // of an earlier attempt, nil if there is none
 	checkpoints    atomic.Uint64         // how many the handler has made with Checkpoint
@@ -224,7 +229,10 @@ type handlerCallKey struct{}
 // newHandlerCall prepares the call of a handler. It reads the checkpoint now, because a handler that
 // cannot get it must not start from the beginning.
 func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt) (*handlerCall, error) {
-	c := &handlerCall{node: node, attempt: a, ctx: ctx}
+	c := &handlerCall{node: node, attempt: a, ctx: ctx, batch: agent.CallOf(a)}
+	if c.batch != nil {
+		return c, nil
+	}
 	c.shared.Watch(a)
 	if !a.HasCheckpoint {
 		return c, nil
@@ -300,9 +308,9 @@ type Saved struct {
 //
 // An execution has either a checkpoint or steps (Step).
 func Checkpoint(ctx context.Context, data []byte) error {
-	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
-	if !ok {
-		return invalid("ctx", "is not the context of a handler")
+	c, err := handlerFor(ctx, "Checkpoint")
+	if err != nil {
+		return err
 	}
 	if len(data) > maxCheckpoint {
 		return invalid("data", "has %d bytes; at most %d are allowed", len(data), maxCheckpoint)
@@ -388,7 +396,7 @@ type ProgressReport struct {
 // as you like: the node commits the newest values every few seconds. Execution.Progress and the dashboard show them. To
 // continue after an interruption, use Checkpoint. Outside a handler it does nothing.
 func Progress(ctx context.Context, done, total int64) {
-	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && !c.warnsInBatch("Progress") {
 		c.node.agent.ReportProgress(c.attempt, done, total)
 	}
 }
@@ -419,6 +427,10 @@ type Success struct {
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {
+		return Success{}, false
+	}
+	if err := c.refuseInBatch("PreviousSuccess"); err != nil {
+		c.fail(err)
 		return Success{}, false
 	}
 	out, err := c.previousSuccess(ctx)
@@ -584,7 +596,7 @@ func NewLogHandler(out io.Writer, newHandler func(w io.Writer) slog.Handler) slo
 
 // attemptLogOf returns the function that keeps a line with the attempt of ctx, or nil outside an attempt.
 func attemptLogOf(ctx context.Context) agent.KeepLine {
-	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && c.batch == nil { // a line about one item must not stay with another
 		return c.log
 	}
 	return nil

@@ -64,6 +64,9 @@ type Job struct {
 	// If you add Parallel, it also applies to the waiting items, which may start out of order once. If you remove it,
 	// the waiting items run one by one.
 	Parallel int
+	// Batch lets the items share calls. It is for [BatchQueue], and [Define] refuses it. Any other handler gets its items one
+	// by one. Default: none.
+	Batch Batch
 	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
 	// 1,000.
 	BufferMax int

@@ -60,6 +60,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart, Follow: j.Follow.record(),
 		PauseAfterFailures: int32(j.PauseAfterFailures), PauseGroupOnFailure: j.PauseGroupOnFailure, Parallel: int64(j.Parallel),
 	}
+	def.Batch = j.Batch.record()
 	def.PerGroup = int64(j.Concurrency.PerGroup)
 	def.RatePerGroup = int64(j.Concurrency.RatePerGroup)
 	if j.Concurrency.Key != "" {
@@ -187,6 +188,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod), PerGroup: int(def.PerGroup), RatePerGroup: int(def.RatePerGroup)},
 		RunOnFullDisk:      def.RunOnFullDisk,
 		RunAtStart:         def.RunAtStart,
+		Batch:              batchFrom(def.Batch),
 		Follow:             followFrom(def.Follow),
 		PauseAfterFailures: int(def.PauseAfterFailures), PauseGroupOnFailure: def.PauseGroupOnFailure, Parallel: int(def.Parallel),
 	}

@@ -44,6 +44,9 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err != nil {
 		return Job{}, err
 	}
+	if need := job.need(); need.Level > c.Needs.Level {
+		c.Needs = need
+	}
 	o, err := c.Commit(ctx, commit.Change{Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		cmd, err := s.checkedPutCommand(ctx, c, &job, old)
 		if cmd.GetId() != nil { // all callers that create this job share the ID
@@ -132,6 +135,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 	}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count: len(jobs),
+		Needs: func(i int) commit.Need { return jobs[i].need() },
 		Job:   func(i int) string { return jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			cmd, err := s.putJobCommand(ctx, c, &jobs[i], old)

@@ -107,7 +107,7 @@ func (ro *rollout) loop() {
 		case <-compare:
 			err := ro.renewRosters(ctx)
 			if run != nil && run.declared && run.retryAt.IsZero() {
-				err = cmp.Or(run.correctJobs(), err)
+				err = cmp.Or(run.correctJobs(), err, ro.s.agent.AnnounceCalls())
 			}
 			if ro.s.begin(ctx) == nil { // an error that a stop has caused is not worth a line
 				failing.Retried(ro.s.log, raftfsm.RetryLevel(err), err, cannotDeclare)

@@ -42,10 +42,10 @@ var ErrNoSignal = errs.ErrNoSignal
 // A wait may be longer than Job.Expires allows: the execution fails only when that has passed. The value is decoded from JSON.
 // If no node can decode it, the error is Permanent and matches ErrInvalid.
 func Await[T any](ctx context.Context, name string, timeout time.Duration) (T, error) {
-	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
-	if !ok {
+	c, err := handlerFor(ctx, "Await")
+	if err != nil {
 		var none T
-		return none, invalid("ctx", "is not the context of a handler")
+		return none, err
 	}
 	return steps.Await[T](ctx, &c.steps, name, timeout, func(isLate bool) (steps.Signal, error) { return c.findSignal(name, isLate) })
 }

@@ -59,10 +59,10 @@ var ErrSleeping = errs.ErrSleeping
 // If the cause is data that an earlier attempt has stored, Chronos first tries the other nodes, which may run
 // another release.
 func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) (T, error)) (T, error) {
-	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
-	if !ok {
+	c, err := handlerFor(ctx, "Step")
+	if err != nil {
 		var none T
-		return none, invalid("ctx", "is not the context of a handler")
+		return none, err
 	}
 	return steps.Step(ctx, &c.steps, name, fn)
 }
@@ -90,9 +90,9 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 // execution does not succeed even if the handler returns nil. If the handler returns another error, alone or
 // joined, the attempt has failed.
 func Sleep(ctx context.Context, name string, d time.Duration) error {
-	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
-	if !ok {
-		return invalid("ctx", "is not the context of a handler")
+	c, err := handlerFor(ctx, "Sleep")
+	if err != nil {
+		return err
 	}
 	return c.steps.Sleep(ctx, name, d)
 }

@@ -56,6 +56,7 @@ func (s *Scheduler) checkJob(j *Job) error {
 		j.checkPlacement,
 		j.checkFollow,
 		j.checkConcurrency,
+		j.checkBatch,
 		j.checkPolicies,
 		j.checkNumbers,
 		j.Retry.check,

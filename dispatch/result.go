@@ -151,6 +151,17 @@ func newResult(a *Attempt, call callResult, at time.Time) *Result {
 	return res
 }
 
+// ResultOfPart returns the result of one part of an attempt's work, which has failed with an error of its own. Call it when
+// the attempt has ended with the result whole.
+func (d *Dispatcher) ResultOfPart(a *Attempt, whole Result, err error) Result {
+	res := newResult(a, callResult{err: err}, whole.Ended)
+	res.Revoked = whole.Revoked
+	if res.Outcome == Failed && !res.Permanent && isInterruption(d.period.Load().nodeCtx, err) && d.awaitDrain() {
+		res.Outcome = HandedBack
+	}
+	return *res
+}
+
 // outcome decides how an attempt with an error has ended. If several reasons apply, the first
 // of these counts: a cancellation, a panic, the timeout, the stop of the node, the handler's
 // own failure.

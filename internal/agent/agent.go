@@ -85,6 +85,7 @@ type Agent struct {
 	results    *results
 	progress   *progressReports
 	standbys   standbys
+	calls      calls
 	unseen     *unseenFailures
 	lease      *lease // nil without a cluster
 
@@ -107,6 +108,7 @@ type Agent struct {
 	offers         atomic.Pointer[offers]
 
 	sessionLock chan struct{} // see withSessionLock
+	owesCalls   atomic.Bool   // the session lacks the handlers that take many items
 	capacity    int64         // as last announced, or to be when the node takes part again
 
 	mu                 sync.Mutex
@@ -128,6 +130,8 @@ func New(cfg Config) *Agent {
 	a.results = newResults(a)
 	a.unseen = newUnseenFailures()
 	a.standbys.byJob = map[string][]*dispatch.Attempt{}
+	a.calls.handlers = map[string]bool{}
+	a.calls.byToken = map[uint64]*Item{}
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
 	cfg.Dispatch.Report = a.results.report
 	cfg.Dispatch.MayStart = a.mayStart

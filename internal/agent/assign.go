@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -36,14 +37,30 @@ func (a *Agent) applyEffects(eff *raftfsm.Effects) {
 	// The newest come first, or an attempt on standby could take the slot of one that has just been stopped.
 	for _, h := range slices.Backward(eff.Canceled) {
 		if a.isMine(h) {
-			a.dispatcher.Cancel(store.JoinID(h.Job, h.Exec), h.Token, ErrCanceled)
+			a.cancel(h)
 		}
 	}
 	for _, h := range slices.Backward(eff.Revoked) {
 		if a.isMine(h) {
-			a.dispatcher.Revoke(store.JoinID(h.Job, h.Exec), h.Token, ErrRevoked)
+			a.revoke(h)
 		}
 	}
+}
+
+func (a *Agent) cancel(h raftfsm.Holding) {
+	if it := a.calls.item(h.Token); it != nil {
+		it.cancel()
+		return
+	}
+	a.dispatcher.Cancel(store.JoinID(h.Job, h.Exec), h.Token, ErrCanceled)
+}
+
+func (a *Agent) revoke(h raftfsm.Holding) {
+	if it := a.calls.item(h.Token); it != nil {
+		it.revoke(h.IsErased)
+		return
+	}
+	a.dispatcher.Revoke(store.JoinID(h.Job, h.Exec), h.Token, ErrRevoked)
 }
 
 // isMine reports whether an attempt is assigned to this node, and not from before its last start or
@@ -55,26 +72,41 @@ func (a *Agent) isMine(h raftfsm.Holding) bool {
 // assign gives the dispatcher the attempts that a batch has assigned to this node, except those
 // that the same batch has revoked already.
 func (a *Agent) assign(eff *raftfsm.Effects) {
-	revoked := map[uint64]bool{}
-	for _, h := range eff.Revoked {
-		revoked[h.Token] = true
-	}
-	unwanted := map[uint64]bool{}
-	for _, h := range slices.Concat(eff.Recalled, eff.Canceled) {
-		unwanted[h.Token] = true
-	}
+	revoked := tokensOf(eff.Revoked)
+	recalled := tokensOf(eff.Recalled)
+	canceled := tokensOf(eff.Canceled)
 	var mine []*dispatch.Attempt
+	calls := map[uint64]*Call{}
 	webhooks := map[*store.Webhook]*dispatch.Webhook{}
 	for _, as := range eff.Assigned {
 		x := as.Execution
 		if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() || revoked[x.Token] {
 			continue
 		}
-		at := a.attemptFrom(as, webhooks)
-		if unwanted[x.Token] { // it must not start before applyEffects withdraws it
+		var at *dispatch.Attempt
+		if def := as.Record.Definition; def.Webhook == nil && a.calls.takes(def.Handler) {
+			number := cmp.Or(x.Call, x.Token) // both are sequence numbers
+			if calls[number] == nil {
+				calls[number] = a.newCall(as)
+				mine = append(mine, calls[number].attempt)
+			}
+			calls[number].add(as)
+			at = calls[number].attempt
+		} else {
+			at = a.attemptFrom(as, webhooks)
+			mine = append(mine, at)
+		}
+		if recalled[x.Token] || (canceled[x.Token] && CallOf(at) == nil) { // it must not start before applyEffects withdraws it
 			at.StartAt = time.Now().Add(startAheadMax)
 		}
-		mine = append(mine, at)
+	}
+	for _, c := range calls {
+		a.calls.add(c)
+		for _, it := range c.items {
+			if canceled[it.Attempt.Token] { // the others must not wait
+				it.cancel()
+			}
+		}
 	}
 	if len(mine) > 0 {
 		if a.standbys.add(mine) {
@@ -82,6 +114,14 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 		}
 		a.dispatcher.Assign(mine)
 	}
+}
+
+func tokensOf(attempts []raftfsm.Holding) map[uint64]bool {
+	tokens := map[uint64]bool{}
+	for _, h := range attempts {
+		tokens[h.Token] = true
+	}
+	return tokens
 }
 
 // attemptFrom converts an assignment of the log to an attempt for the dispatcher. webhooks has those that
@@ -167,6 +207,12 @@ func WebhookFrom(rec *store.Webhook) *dispatch.Webhook {
 // requeue gives back an attempt that has not started. It is assigned again, under the job's newest
 // definition.
 func (a *Agent) requeue(at *dispatch.Attempt) {
+	if c := CallOf(at); c != nil {
+		for _, it := range c.takeItems() {
+			a.requeue(it.Attempt)
+		}
+		return
+	}
 	job, exec, _ := store.SplitID(at.ID)
 	a.results.noteJob(job, at.Tag)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
@@ -176,10 +222,15 @@ func (a *Agent) requeue(at *dispatch.Attempt) {
 // has not started is withdrawn. For a running one, the answer is that this node keeps it.
 func (a *Agent) answerRecall(h raftfsm.Holding) {
 	id := store.JoinID(h.Job, h.Exec)
-	withdrawn := a.dispatcher.Recall(id, h.Token)
-	running := !withdrawn && a.dispatcher.Started(id, h.Token)
+	var withdrawn, running bool
+	if it := a.calls.item(h.Token); it != nil {
+		running = it.recall()
+	} else {
+		withdrawn = a.dispatcher.Recall(id, h.Token)
+		running = !withdrawn && a.dispatcher.Started(id, h.Token)
+	}
 	if !withdrawn && !running {
-		return // it has ended, and its result is the answer
+		return // it has ended or its call is requeued, and that is the answer
 	}
 	if running && h.Reason == store.Reason_REASON_PAUSED {
 		return // the state does not wait for an answer

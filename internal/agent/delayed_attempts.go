@@ -40,6 +40,9 @@ func deadlineOf(def *store.Definition, x *store.Execution) int64 {
 // mayStart reports whether an attempt may start. If not, it is given back or canceled, unless the node has lost it.
 func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	if a.inCluster() && !a.lease.mayStart(at) {
+		if c := CallOf(at); c != nil {
+			a.calls.forget(c)
+		}
 		return false
 	}
 	if a.results.lacksRoomFor(at.Job) || !a.standbys.tryStart(at) || a.isTooLate(at.Tag.(*attemptState)) {
@@ -50,7 +53,8 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 		a.cancelBeyondEnd(at)
 		return false
 	}
-	return true
+	c := CallOf(at)
+	return c == nil || c.begin()
 }
 
 // isTooLate reports whether an attempt is past its deadline, and the state machine ends its execution if it comes back.

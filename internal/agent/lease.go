@@ -313,6 +313,7 @@ func (l *lease) fence() {
 	l.fencedAt.Store(&now)
 	l.a.cfg.Cluster.Lapsed()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
+	l.a.calls.forgetAll()
 	// This comes last, because the log of the program may be slow.
 	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.presentLength(),
 		"advice", "check the network, the other nodes, and whether this process was suspended or is swapping")

@@ -15,6 +15,7 @@ import (
 // assigns to it.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
+	a.calls.addItemsTo(running)
 	assigned, ofPausedJobs, err := a.readAssignments(a.node.Store())
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err,
@@ -27,10 +28,14 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 	byToken := func(a, b raftfsm.Assignment) int { return cmp.Compare(a.Execution.Token, b.Execution.Token) }
 	slices.SortFunc(assigned, byToken) // attempts on standby start in this order
 	eff, noLongerAssigned := compareAttempts(assigned, running)
+	eff.Assigned = slices.DeleteFunc(eff.Assigned, a.calls.hasHad)
 	eff.Recalled = append(eff.Recalled, ofPausedJobs...) // the state machine decides which of them the pause holds
 	for id, token := range noLongerAssigned {
 		job, exec, _ := store.SplitID(id)
 		attempt := raftfsm.Holding{Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token}
+		if it := a.calls.item(token); it != nil {
+			attempt.IsErased = a.IsRemoved(it.Attempt)
+		}
 		eff.Revoked = append(eff.Revoked, attempt)
 	}
 	return eff

@@ -66,15 +66,24 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	if size <= payloadmem.Small {
 		return
 	}
+	claim := a.newClaim(at, as, size)
+	claim.Load = source.load
+	claim.IsOwn = source.isOwn
+	payloadmem.Attach(at, claim)
+	if hasParentsAsBody {
+		at.LoadPayload = source.loadParents
+	}
+}
+
+// newClaim returns the claim of an attempt whose data has at most a size.
+func (a *Agent) newClaim(at *dispatch.Attempt, as raftfsm.Assignment, size int) *payloadmem.Claim {
+	def := as.Record.Definition
 	kind := payloadmem.Kind{Handler: def.Handler}
 	if def.Webhook != nil {
 		kind = payloadmem.Kind{Host: as.Record.Kind}
 	}
 	rate := payloadmem.Rate{Key: def.ConcurrencyKey, Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
-	payloadmem.Attach(at, &payloadmem.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load, IsOwn: source.isOwn})
-	if hasParentsAsBody {
-		at.LoadPayload = source.loadParents
-	}
+	return &payloadmem.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size}
 }
 
 // load returns a copy of the payload. If the state cannot be read, it stops the node, which would otherwise get the

@@ -75,6 +75,9 @@ type attemptState struct {
 	createdAt int64
 	earlier   *Earlier // nil if earlier attempts have left nothing
 
+	call    *Call   // for which the dispatcher runs the attempt, if any
+	callEnd callEnd // of an item of a call
+
 	judged  sync.Once
 	verdict Verdict
 }
@@ -97,40 +100,59 @@ func newResults(a *Agent) *results {
 	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: !fakeclock.InUse(), commitFailures: logonce.Condition{Patience: stalledAfter}}
 }
 
-// report receives the result of an attempt from the dispatcher, and queues the command that commits it.
+// report receives the result of an attempt from the dispatcher, and queues the commands that commit it.
 func (r *results) report(res dispatch.Result) {
+	if c := callOf(res.Tag); c != nil {
+		r.reportCall(c, res)
+		return
+	}
+	r.logIfStuck(res)
+	r.warnIfLateSuccess(res)
+	var lane uint32
+	if state, ok := res.Tag.(*attemptState); ok {
+		lane = state.lane
+	}
+	if cmd := r.commandFor(res); cmd.GetFinish() != nil {
+		r.addResult(cmd, lane)
+	} else if cmd != nil {
+		r.add(cmd)
+	}
+}
+
+func (r *results) logIfStuck(res dispatch.Result) {
+	switch {
+	case !res.Stuck:
+	case res.Outcome == dispatch.HandedBack:
+		r.a.log.Error("chronos: handler did not return while the node stopped; the next start recovers its attempt", r.attemptAttrs(res)...)
+	default:
+		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned",
+			append(r.attemptAttrs(res), "advice", "pass the handler's context to everything that the handler calls")...)
+	}
+}
+
+// commandFor returns the command that commits the result of one execution's attempt, nil if there is nothing to commit.
+func (r *results) commandFor(res dispatch.Result) *raftfsm.Command {
 	job, exec, _ := store.SplitID(res.ID)
 	r.noteJob(job, res.Tag)
 	verdict := r.a.Judge(res)
 	res.Started = r.wallTime(res.Started)
 	res.Ended = r.wallTime(res.Ended)
 	if res.Outcome == dispatch.HandedBack {
-		r.handBack(job, exec, res)
-		return
+		return r.handBack(job, exec, res)
 	}
-	if res.Stuck {
-		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned",
-			append(r.attemptAttrs(res), "advice", "pass the handler's context to everything that the handler calls")...)
-	}
-	r.warnIfLateSuccess(res)
 	finish := verdict.finish
 	if finish == nil {
 		finish = finishCommand(job, exec, res, r.a.cfg.Now())
 	}
 	r.a.addProgressAndLog(finish, res)
-	var lane uint32
-	if state, ok := res.Tag.(*attemptState); ok {
-		lane = state.lane
-	}
-	r.addResult(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}}, lane)
+	return &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}}
 }
 
-// handBack requeues an attempt that this node could not finish before it stopped. If the handler still
-// runs (Stuck), no other node may have the attempt yet, so nothing is committed.
-func (r *results) handBack(job, exec string, res dispatch.Result) {
+// handBack returns the command that requeues an attempt which this node could not finish before it stopped. If the handler
+// still runs (Stuck), no other node may have the attempt yet, so it returns nil.
+func (r *results) handBack(job, exec string, res dispatch.Result) *raftfsm.Command {
 	if res.Stuck {
-		r.a.log.Error("chronos: handler did not return while the node stopped; the next start recovers its attempt", r.attemptAttrs(res)...)
-		return
+		return nil
 	}
 	back := &raftfsm.HandBack{
 		Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
@@ -141,7 +163,7 @@ func (r *results) handBack(job, exec string, res dispatch.Result) {
 		back.Log = takeLog(res)
 		r.warnIfInterruptedOften(job, exec, res)
 	}
-	r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
+	return &raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}}
 }
 
 // wallTime converts a time from time.Now to the scheduler's wall clock. They differ only in tests
@@ -188,6 +210,7 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 		Error: ErrorText(res), Stack: res.Stack, HttpStatus: int32(res.HTTPStatus),
 		Output: res.Output, Truncated: res.Truncated, Stuck: res.Stuck,
 		Started: nanos(res.Started), Ended: nanos(ended),
+		CallSize: uint32(state.callEnd.size), Spared: state.callEnd.spared, CallFailure: state.callEnd.failure,
 	}
 	if key := state.continuedFrom.Load(); key != nil {
 		out.ContinuedFrom = *key
@@ -233,11 +256,11 @@ func nanos(t time.Time) int64 {
 // Commit commits a command in the background. It retries until the command is accepted or refused.
 func (a *Agent) Commit(c *raftfsm.Command) { a.results.add(c) }
 
-// add queues a command, and wakes the goroutine that commits it.
-func (r *results) add(c *raftfsm.Command) {
-	r.bytes.Add(dataBytes(c))
+// add queues commands, and wakes the goroutine that commits them.
+func (r *results) add(cmds ...*raftfsm.Command) {
+	r.bytes.Add(dataBytes(cmds...))
 	r.mu.Lock()
-	r.queue = append(r.queue, c)
+	r.queue = append(r.queue, cmds...)
 	r.mu.Unlock()
 	signal(r.wake)
 }

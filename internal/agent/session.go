@@ -100,6 +100,14 @@ func (a *Agent) AnnounceHandlers() error {
 	})
 }
 
+// AnnounceCalls commits which handlers take many items, if the feature level did not allow that before, and does now.
+func (a *Agent) AnnounceCalls() error {
+	if !a.owesCalls.Load() || a.node.Level() < raftfsm.Level10 {
+		return nil
+	}
+	return a.AnnounceHandlers()
+}
+
 // withSessionLock calls announce, which commits this node's session, after the previous such call has
 // returned. So an older version of the session never comes last in the log.
 func (a *Agent) withSessionLock(ctx context.Context, announce func() error) error {
@@ -130,6 +138,11 @@ func (a *Agent) announce(ctx context.Context) error {
 // session already, the node cancels all that it runs and joins again.
 func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity int64) error {
 	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers(), Labels: a.cfg.Labels, Features: a.node.Knows()}
+	handlers := a.calls.handlerNames()
+	if a.node.Level() >= raftfsm.Level10 { // an older member would stop at the field
+		body.BatchHandlers = handlers
+	}
+	a.owesCalls.Store(len(body.BatchHandlers) < len(handlers))
 	if a.cfg.Cluster != nil {
 		body.Addr = a.node.Addr(a.cfg.Name)
 		body.Lease = int64(a.lease.requestLength())
@@ -137,6 +150,7 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
 	switch {
 	case err != nil:
+		a.owesCalls.Store(len(handlers) > 0)
 		return err
 	case res.Code == raftfsm.Code_CODE_FENCED && a.inCluster(): // only there do sessions expire
 		a.lease.requestFence() // not an error: the node rejoins by itself at its next renewal

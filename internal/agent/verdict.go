@@ -39,7 +39,7 @@ func (a *Agent) Judge(res dispatch.Result) Verdict {
 	state, ok := res.Tag.(*attemptState)
 	wasInterrupted := res.Outcome == dispatch.HandedBack && !res.NotStarted && !res.Stuck // a failure with AtMostOnce
 	mayFail := res.Outcome == dispatch.Failed || res.Outcome == dispatch.TimedOut || wasInterrupted
-	if !ok || !mayFail || res.Revoked || !a.opened.Load() {
+	if !ok || state.call != nil || !mayFail || res.Revoked || !a.opened.Load() {
 		return Verdict{}
 	}
 	state.judged.Do(func() { state.verdict = a.judge(state, res) })

@@ -84,6 +84,20 @@ func (c *Claim) SetSize(size int) {
 	p.grantWaiting()
 }
 
+// TryGrow reports whether a claim that is being loaded may have so many bytes of data, and counts them if they are more than
+// it has asked for. A part of the pool is always allowed, because other claims may only seem large until they are loaded.
+func (c *Claim) TryGrow(size int) bool {
+	p := c.Pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.state != granted || costOf(size) > max(c.charge+p.roomOfJob(c.share), min(c.charge, p.limit/guaranteedJobs)) {
+		return false
+	}
+	c.Size = max(c.Size, size)
+	p.recount(c)
+	return true
+}
+
 // Release frees the claim's memory, or ends its wait. It may be repeated, and c may be nil.
 func (c *Claim) Release() {
 	if c == nil {
