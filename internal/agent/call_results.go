@@ -103,10 +103,13 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 		}
 	}
 	for _, it := range items {
-		if it.isAlone {
-			it.state().callEnd = callEnd{}
-		} else if res.Outcome != dispatch.Succeeded || it.err != nil {
-			it.state().delay = c.retryDelay(it.state(), c.agent.results.wallTime(res.Ended))
+		switch state := it.state(); {
+		case it.isAlone:
+			state.callEnd = callEnd{}
+		case state.callEnd.spared && state.callEnd.failure.Half != 0:
+			state.delay = 0
+		case res.Outcome != dispatch.Succeeded || it.err != nil:
+			state.delay = c.retryDelay(state, c.agent.results.wallTime(res.Ended))
 		}
 	}
 	return all

@@ -26,6 +26,7 @@ func (s *scenario) audit() error {
 		a.deletedUpTo = s.deletedUpTo
 		a.staleSuccesses = s.staleSuccesses
 		a.inWorkflows = map[ledgerKey]*store.Execution{}
+		a.inCalls = newCallAudit()
 		if err := a.readOnce(); err != nil {
 			return err
 		}
@@ -36,6 +37,9 @@ func (s *scenario) audit() error {
 			return err
 		}
 		if err := auditStandbys(r, s.f); err != nil {
+			return err
+		}
+		if err := a.calls(s.f); err != nil {
 			return err
 		}
 		if err := auditKinds(r); err != nil {
@@ -86,6 +90,7 @@ type auditor struct {
 
 	staleSuccesses map[ledgerKey]bool // see scenario
 	inWorkflows    map[ledgerKey]*store.Execution
+	inCalls        callAudit
 
 	workIsLeft   bool              // the last entry has asked for another, which may start what waits
 	deletedUpTo  map[string]uint64 // see scenario
@@ -236,6 +241,9 @@ func (a *auditor) job(id string) error {
 	}
 	if st.NextTrigger != 0 {
 		a.want[fmt.Sprintf("due %d %d %s %s", st.NextTrigger, store.DueTrigger, id, "")]++
+	}
+	if st.CallAt != 0 {
+		a.want[fmt.Sprintf("due %d %d %s %s", st.CallAt, store.DueCall, id, "")]++
 	}
 	if st.NextDue != 0 {
 		a.want[fmt.Sprintf("due %d %d %s %s", st.NextDue, store.DueTick, id, "")]++
@@ -412,7 +420,11 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if x.OwnTurn != 0 && x.Wait == onNode && !isOnStandby(x) {
 		return fmt.Errorf("%s is on a node, and remembers its turn", exec)
 	}
-	if x.Slot != "" {
+	holds, err := a.inCalls.add(id, x)
+	if err != nil {
+		return fmt.Errorf("%s: %w", exec, err)
+	}
+	if x.Slot != "" && holds {
 		a.slots[x.Slot]++
 	}
 	if x.PastLimit {
@@ -546,6 +558,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_PAUSE:
+	case store.Wait_WAIT_CALL:
+		a.want[fmt.Sprintf("waiting %s %d %s %s", callQueue(id), x.Rank, id, exec)]++
+		a.deadline(id, exec, x)
 	case store.Wait_WAIT_GROUP:
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_INSTANT:
@@ -553,7 +568,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 			a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
 		}
 	case onNode:
-		if !isOnStandby(x) {
+		if !isOnStandby(x) && holds {
 			a.load[fmt.Sprint(x.Node, x.Incarnation)]++
 		}
 		if c.byExec == nil {

@@ -200,7 +200,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if c.Sleep && e.sleepsOutOfTurn(job, x) {
 		return e.sleepOutOfTurn(job, c.Execution, x, until)
 	}
-	if isHalved := c.Spared && c.CallFailure.GetHalf() != 0; isHalved { // the due index would not keep the halves apart
+	if isHalved := c.Spared && !c.Sleep && c.CallFailure.GetHalf() != 0; isHalved { // the due index would not keep the halves apart
 		x.ReadyAt = e.now
 		return e.assignOrPostponeIfTooBig(job, c.Execution, x)
 	}

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -77,13 +78,14 @@ type groupAudit struct {
 	members map[store.Member]bool
 	counts  map[store.GroupID]*store.Group
 	first   map[store.GroupID]*store.Execution // the next contender
+	lowest  map[store.GroupID]uint64           // the position of the first active member
 	active  map[string]uint64                  // by job
 	failed  map[uint64]uint64                  // by the number of the pause that waits for their repair
 }
 
 // auditGroups holds the records of groups against the executions, and finds groups that could go on.
 func auditGroups(r *store.Reader, f *applier) error {
-	a := groupAudit{map[store.Member]bool{}, map[store.GroupID]*store.Group{}, map[store.GroupID]*store.Execution{}, map[string]uint64{}, map[uint64]uint64{}}
+	a := groupAudit{map[store.Member]bool{}, map[store.GroupID]*store.Group{}, map[store.GroupID]*store.Execution{}, map[store.GroupID]uint64{}, map[string]uint64{}, map[uint64]uint64{}}
 	err := r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) { return true, a.add(job, exec, x) })
 	if err != nil {
 		return err
@@ -182,6 +184,7 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 		return nil
 	}
 	list(store.ActiveList, &g.Active)
+	a.lowest[id] = min(cmp.Or(a.lowest[id], x.GroupPosition), x.GroupPosition)
 	a.active[job]++
 	switch x.Wait {
 	case waitsForGroupTurn:
@@ -220,7 +223,10 @@ func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
 	}
 	others := g.Active
 	if next.Wait == waitsForGroupTurn {
-		others = g.Running
+		others = groupState{Group: g}.runningCalls()
+		if a.lowest[id] < next.GroupPosition && (rec.Definition.Batch != nil || next.Call != 0) && keepsOrder(rec.Definition, next) {
+			return nil
+		}
 	}
 	starts, err := r.Places(store.GroupRateKey(id))
 	if err != nil {

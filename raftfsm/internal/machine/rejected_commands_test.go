@@ -128,6 +128,7 @@ func sameDerived(t *testing.T, f *applier) {
 		"queues at keys": {f.queuesAtKey, want.queuesAtKey}, "exclusive locks": {f.excluder, want.excluder},
 		"turns": {f.waitingInJobQueue, want.waitingInJobQueue}, "attempts": {f.attempts, want.attempts}, "bound": {f.bound, want.bound},
 		"sweeps": {sortedKeys(f.sweeps), sortedKeys(want.sweeps)}, "group sweeps": {f.groupSweeps, want.groupSweeps},
+		"calls": {f.itemsOfCall, want.itemsOfCall}, "call queues": {f.waitingForCall, want.waitingForCall},
 		"standbys": {f.standbys, want.standbys}, "followers": {sortedKeys(f.followers.current), sortedKeys(want.followers.current)},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {

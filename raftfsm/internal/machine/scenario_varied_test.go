@@ -288,6 +288,8 @@ func (v *varied) plan() *command.Command {
 		return v.fire()
 	case store.DueRate:
 		return &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: d.Exec, At: d.At}}}
+	case store.DueCall:
+		return &command.Command{Body: &command.Command_OpenCall{OpenCall: &command.OpenCall{Job: d.Job, At: d.At}}}
 	case store.DueResume:
 		return v.endPause(d)
 	case store.DueTrigger:

@@ -201,7 +201,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		}
 		return &command.Command{Body: &command.Command_Open{Open: &command.Open{
 			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: handlers, Labels: labels(a["has"]), Features: command.Level,
-			Lease: p.at(a, "lease"),
+			Lease: p.at(a, "lease"), BatchHandlers: strings.Fields(a["calls"]),
 		}}}
 	case "put":
 		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{state: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
@@ -216,6 +216,9 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			RatePerGroup: p.int(a, "group-rate"), Misfire: store.Misfire(named(store.Misfire_value, "MISFIRE_", a["misfire"])),
 			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
+		if a["size"] != "" {
+			put.Definition.Batch = &store.Batch{Size: p.int(a, "size"), Wait: p.at(a, "wait"), ByGroup: a["by"] == "group"}
+		}
 		if a["retired"] == "yes" {
 			put.Definition = command.Retire(rec.Definition)
 		}
@@ -256,6 +259,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Job: job, Execution: exec, Token: token, Started: seconds(p.now - 1), Ended: seconds(p.now), RetryAt: p.at(a, "retry"),
 			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])), Declined: a["declined"] == "yes", Permanent: a["declined"] == "yes",
 			Snooze: a["sleep"] == "yes", Sleep: a["sleep"] == "yes", StandbyFor: p.at(a, "standby"),
+			Spared: a["half"] != "", CallFailure: map[bool]*store.CallFailure{true: {Half: uint64(p.int(a, "half"))}}[a["half"] != ""],
 		}}}
 	case "await", "signal", "time-out", "children":
 		return p.awaitLine(verb, a, exec, token)
@@ -344,8 +348,10 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 			Offset: uint32(p.int(a, "offset")), Data: data,
 		}}}
 	case "check-rate":
-		key := store.GroupRateKey(store.GroupID{Job: job, Name: a["group"], Node: a["target"]})
+		key := cmp.Or(a["key"], store.GroupRateKey(store.GroupID{Job: job, Name: a["group"], Node: a["target"]}))
 		return &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: key, At: p.at(a, "at")}}}
+	case "open-call":
+		return &command.Command{Body: &command.Command_OpenCall{OpenCall: &command.OpenCall{Job: job, At: cmp.Or(p.at(a, "at"), st.CallAt)}}}
 	case "pause-group":
 		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: a["group"]}}}
 	case "resume-group":
@@ -426,6 +432,9 @@ func (p *player) result(res *command.Result) {
 	for _, a := range p.last.Assigned {
 		fmt.Fprintf(&p.out, "  assigned: due %s to %s/%d, attempt %d, token %d, version %d\n",
 			short(a.Execution.Due), a.Execution.Node, a.Execution.Incarnation, a.Execution.Attempts, a.Execution.Token, a.Record.Version)
+		if a.Execution.Call != 0 {
+			fmt.Fprintf(&p.out, "    in call %d, of %d\n", a.Execution.Call, a.Execution.CallSize)
+		}
 		if isOnStandby(a.Execution) {
 			fmt.Fprintf(&p.out, "    on standby for %d slots\n", a.Execution.Standby)
 		}
@@ -483,6 +492,9 @@ func (p *player) show(job string) {
 		fmt.Fprintf(&p.out, "  next due %s, unfinished %d, buffered %d, runs %d\n", short(st.NextDue), st.Active, len(st.Buffer), st.Runs)
 		if st.Paused {
 			fmt.Fprintf(&p.out, "  paused until %s by %q: %s\n", short(st.PauseUntil), st.PauseActor, st.PauseNote)
+		}
+		if st.CallAt != 0 {
+			fmt.Fprintf(&p.out, "  looks for a call at %s\n", short(st.CallAt))
 		}
 		if st.SkipDue != 0 {
 			fmt.Fprintf(&p.out, "  skips %s\n", short(st.SkipDue))

@@ -1,0 +1,2 @@
+// Package batches tests BatchQueue on whole schedulers.
+package batches
