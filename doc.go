@@ -17,6 +17,7 @@
 //   - [Scheduler.Func] runs a function on a schedule. A failure is not retried.
 //   - [Cron] and [Every] make schedules. The default time zone is UTC.
 //   - [Queue] runs a function for each item that you enqueue, ten at a time, and retries failures.
+//   - [BatchQueue] runs a function for many items at once.
 //   - [TypedJob.Enqueue] adds an item, which is on disk when the call returns.
 //   - [TypedJob.Trigger] adds an item with options: a later time, a key against duplicates, or a group whose items run in order.
 //   - [Define] is Func and Queue with all options of a [Job], such as retries, a timeout and rate limits.

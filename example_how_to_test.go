@@ -48,13 +48,24 @@ func sendTomorrow(ctx context.Context, mail *chronos.TypedJob[Letter], m Letter,
 	return x, err
 }
 
-func onlyByDay(zone *time.Location, sendMail func(context.Context, Letter) error) func(context.Context, Letter) error {
-	return func(ctx context.Context, m Letter) error {
-		if now := time.Now().In(zone); now.Hour() < 8 || now.Hour() >= 22 {
-			year, month, day := now.Add(4 * time.Hour).Date() // from 22:00 on, that is tomorrow
-			return chronos.RetryAfter(time.Until(time.Date(year, month, day, 8, 0, 0, 0, zone)), nil)
+func defineDaytimeMail(s *chronos.Scheduler, zone *time.Location, sendMail func(context.Context, Letter) error) func(context.Context, Letter) error {
+	daytime := func() time.Time { // now, or the next 08:00
+		now := time.Now().In(zone)
+		if now.Hour() >= 8 && now.Hour() < 22 {
+			return now
+		}
+		year, month, day := now.Add(4 * time.Hour).Date() // from 22:00 on, that is tomorrow
+		return time.Date(year, month, day, 8, 0, 0, 0, zone)
+	}
+	mail := chronos.Queue(s, "mail", func(ctx context.Context, m Letter) error {
+		if wait := time.Until(daytime()); wait > 0 { // a retry or a backlog has reached the night
+			return chronos.RetryAfter(wait, nil)
 		}
 		return sendMail(ctx, m)
+	})
+	return func(ctx context.Context, m Letter) error {
+		_, err := mail.Trigger(ctx, m, chronos.TriggerRequest{At: daytime()})
+		return err
 	}
 }
 

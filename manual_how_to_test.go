@@ -234,20 +234,31 @@ func TestHowToSendOnlyByDay(t *testing.T) {
 		try(t, enqueued, func(p *trial) {
 			start, err := time.ParseInLocation("2006-01-02 15:04", "2000-"+enqueued, berlin)
 			p.must(err)
-			var mail *chronos.TypedJob[Letter]
+			var enqueue func(context.Context, Letter) error
 			p.Kit = chronostest.New(p.T, chronostest.Options{Start: start, Define: func(s *chronos.Scheduler) {
-				mail = chronos.Queue(s, "mail", onlyByDay(berlin, func(context.Context, Letter) error {
+				enqueue = defineDaytimeMail(s, berlin, func(context.Context, Letter) error {
 					p.note(time.Now().In(berlin).Format("01-02 15:04"))
 					return nil
-				}))
+				})
 			}})
-			p.must(mail.Enqueue(p.ctx, Letter{}))
+			p.must(enqueue(p.ctx, Letter{}))
 			p.want(12*time.Hour, sent)
-			if x := p.Executions("mail")[0]; x.Attempt > 2 {
+			if x := p.Executions("mail")[0]; x.Attempt != 1 {
 				p.Errorf("the handler was called %d times", x.Attempt)
 			}
 		})
 	}
+	try(t, "a retry that reaches the night", func(p *trial) {
+		var enqueue func(context.Context, Letter) error
+		p.Kit = chronostest.New(p.T, chronostest.Options{Start: time.Date(2000, 1, 1, 21, 0, 0, 0, berlin), Define: func(s *chronos.Scheduler) {
+			enqueue = defineDaytimeMail(s, berlin, func(context.Context, Letter) error {
+				p.note(time.Now().In(berlin).Format("15:04"))
+				return chronos.RetryAfter(2*time.Hour, rig.ErrBoom)
+			})
+		}})
+		p.must(enqueue(p.ctx, Letter{}))
+		p.want(12*time.Hour, "21:00", "08:00")
+	})
 }
 
 func TestHowToWaitOutA429(t *testing.T) {
@@ -462,96 +473,15 @@ func TestHowToDrainAndExit(t *testing.T) {
 	})
 }
 
-func TestHowToHandleItemsInBatches(t *testing.T) {
-	rows := func(n int) (rows []string) {
-		for i := range n {
-			rows = append(rows, strconv.Itoa(i))
-		}
-		return rows
-	}
-	// begin enqueues n rows. Each call takes a second, and then notes its rows unless before returns an error.
-	begin := func(p *trial, n int, before func(ctx context.Context, rows []string) error) []chronos.Execution {
-		var insert *chronos.TypedJob[string]
-		p.startOnDisk(func(s *chronos.Scheduler) {
-			insert = defineInserts(s, func(ctx context.Context, rows []string) error {
-				if err := errors.Join(rig.Busy(time.Second)(ctx, chronos.Execution{}), before(ctx, rows)); err != nil {
-					return err
-				}
-				p.note(rows...)
+func TestHowToSendDigests(t *testing.T) {
+	try(t, "an hour after the first event", func(p *trial) {
+		p.start(func(s *chronos.Scheduler) {
+			p.must(enqueueDigests(p.ctx, s, func(_ context.Context, items []*chronos.Item[Note]) error {
+				p.note(items[0].Execution.Group)
 				return nil
-			})
+			}, Note{}, "7"))
 		})
-		items, err := insert.TriggerAll(p.ctx, rows(n), nil)
-		p.must(err)
-		return items
-	}
-	wantOnce := func(p *trial, d time.Duration, want []string) {
-		p.Helper()
-		got := p.after(d)
-		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
-			p.Errorf("%d rows were inserted, want each of %d once", len(got), len(want))
-		}
-		p.wantCount(chronos.Query{Job: "insert", Stage: chronos.StageSucceeded}, len(want))
-	}
-	once := func(fault func(context.Context) error) func(context.Context, []string) error {
-		var first sync.Once
-		return func(ctx context.Context, _ []string) (err error) {
-			first.Do(func() { err = fault(ctx) })
-			return err
-		}
-	}
-	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-
-	try(t, "full batches, and a last partial one", func(p *trial) {
-		sizes := make(chan int, 250)
-		begin(p, 250, func(_ context.Context, rows []string) error { sizes <- len(rows); return nil })
-		wantOnce(p, time.Minute, rows(250))
-		if len(sizes) != 3 || <-sizes != 100 || <-sizes != 100 || <-sizes != 50 {
-			p.Error("the calls did not have 100, 100 and 50 rows")
-		}
+		p.want(59 * time.Minute)
+		p.want(2*time.Minute, "customer/7")
 	})
-	for name, fault := range map[string]func(context.Context) error{
-		"fails":     func(context.Context) error { return rig.ErrBoom },
-		"panics":    func(context.Context) error { panic("no connection") },
-		"times out": hang,
-	} {
-		try(t, "the call "+name, func(p *trial) {
-			begin(p, 30, once(fault))
-			wantOnce(p, 2*time.Minute, rows(30))
-		})
-	}
-	try(t, "one bad row fails alone in the end", func(p *trial) {
-		begin(p, 30, func(_ context.Context, rows []string) error {
-			if slices.Contains(rows, "0") {
-				return rig.ErrBoom
-			}
-			return nil
-		})
-		wantOnce(p, 12*time.Hour, rows(30)[1:])
-		p.wantCount(chronos.Query{Job: "insert", Stage: chronos.StageFailed}, 1)
-	})
-	try(t, "the first item is canceled", func(p *trial) {
-		items := begin(p, 30, func(context.Context, []string) error { return nil })
-		p.Advance(time.Second / 2)
-		p.must(p.Scheduler().Cancel(p.ctx, items[0].ID))
-		wantOnce(p, time.Minute, rows(30)[1:])
-	})
-	try(t, "a stop lets an open batch finish", func(p *trial) {
-		begin(p, 30, func(context.Context, []string) error { return nil })
-		p.Advance(time.Second / 2)
-		p.Stop("node-1")
-		p.Restart("node-1")
-		wantOnce(p, 0, rows(30))
-	})
-	ends := map[string]func(*chronostest.Kit, string){"stop": (*chronostest.Kit).Stop, "crash": (*chronostest.Kit).Kill}
-	for name, end := range ends {
-		try(t, "a "+name+" interrupts the call", func(p *trial) {
-			begin(p, 30, once(hang))
-			p.Advance(5 * time.Second)
-			end(p.Kit, "node-1")
-			p.Restart("node-1")
-			wantOnce(p, time.Minute, rows(30))
-		})
-	}
 }

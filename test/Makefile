@@ -308,7 +308,7 @@ fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 PEERS     ?=
 BENCHTIME ?= 1s
 
-.PHONY: bench-peers bench-peers-short everyday everyday-slow bench-outbox bench-signals quiet figures
+.PHONY: bench-peers bench-peers-short everyday everyday-slow bench-outbox bench-signals bench-batches quiet figures
 
 bench-peers:
 	$(GO) test -C system/bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
@@ -327,6 +327,9 @@ bench-outbox: # the outbox beside River's InsertTx, on one PostgreSQL: the call,
 bench-signals: # signalled workflows a second, beside DBOS's Recv and Send
 	GO=$(GO) system/bench/with-servers -case '^signals$$' -count 3 $(PEERS)
 
+bench-batches: # a BatchQueue's items a second, beside a plain queue's; without servers
+	$(GO) run -C system/bench ./peers -case '^batches$$' -count 3 $(PEERS)
+
 # The data is not in /tmp, which is often in memory, where no writes are counted.
 quiet: # what a nearly idle service writes and computes, beside River on SQLite; seven minutes, without servers
 	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C system/bench ./peers -case '^quiet' $(PEERS)
@@ -334,7 +337,7 @@ quiet: # what a nearly idle service writes and computes, beside River on SQLite;
 # One run gives the figures of docs/performance.md that name no other command, so that they can be compared with each other.
 FIGURES = GO=$(GO) system/bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
 
-figures: everyday everyday-slow bench-outbox bench-signals quiet memory backup-cost
+figures: everyday everyday-slow bench-outbox bench-signals bench-batches quiet memory backup-cost
 	../.ci/host-cost
 	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
 	GO=$(GO) system/bench/with-servers -slow-disk -put 2s -count 3 -case '^put-one$$' -engine '^(chronos|river)$$'

@@ -139,6 +139,9 @@ func TestBatchIsRefusedBesideAnOlderMember(t *testing.T) {
 		}
 	})
 	rig.InCluster(t, []string{"new", "old"}, func(t *testing.T, c *rig.Cluster) {
+		if err := c.EndRun("new"); err != nil {
+			t.Fatal(err)
+		}
 		s := c.Nodes["new"]
 		chronos.BatchQueue(s, chronos.Job{ID: "push"}, lasting(0))
 		if err := s.Run(t.Context()); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "Job.Batch") || !strings.Contains(err.Error(), `"old"`) {

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 // TestLostStartsAreRefused: a measurement that does not find what it should have
 // found must not count, whichever it is. All starts are forgotten here.
 func TestLostStartsAreRefused(t *testing.T) {
-	s, err := parse([]string{"-short", "-lose", "1", "-dir", t.TempDir(), "-case", "everyday$|workflows|signals|mails|quiet|late-some|rate|bulk|put-one|empty|open", "-engine", "chronos$|robfig|timer"})
+	s, err := parse([]string{"-short", "-lose", "1", "-dir", t.TempDir(), "-case", "everyday$|workflows|signals|batches|mails|quiet|late-some|rate|bulk|put-one|empty|open", "-engine", "chronos$|robfig|timer"})
 	if err != nil {
 		t.Fatal(err)
 	}

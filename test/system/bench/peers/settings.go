@@ -53,6 +53,7 @@ type sizes struct {
 	Large             int // items of 20 KB
 	Steps, Mails      int // in all workflows of a case; in a month
 	Signals           int // workflows that wait at once
+	Batched           int // items in the backlog of a BatchQueue
 	Commits, Backlog  int // of the outbox: single transactions; rows that wait
 }
 
@@ -66,7 +67,7 @@ var full = sizes{
 	// If half fail, about 650 items wait for their retry at the end. They have to fit in the tenth that is not measured.
 	Items: 7_000,
 	Quiet: 30 * time.Second, Large: 5_000,
-	Steps: 18_000, Mails: 800_000, Signals: 5_000,
+	Steps: 18_000, Mails: 800_000, Signals: 5_000, Batched: 200_000,
 	Commits: 300, Backlog: 100_000,
 }
 
@@ -81,7 +82,7 @@ var short = sizes{
 	Trickle:   2 * time.Second, Log: 2 * time.Second,
 	Items: 100,
 	Quiet: 2 * time.Second, Large: 100,
-	Steps: 900, Mails: 1_000, Signals: 40,
+	Steps: 900, Mails: 1_000, Signals: 40, Batched: 300,
 	Commits: 20, Backlog: 2_000,
 }
 
@@ -124,6 +125,7 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.Large, "large", z.Large, "quiet-large: items of 20 KB")
 	f.IntVar(&z.Steps, "steps", z.Steps, "workflows: steps in all, for each length")
 	f.IntVar(&z.Signals, "signals", z.Signals, "signals: workflows, which all wait at once")
+	f.IntVar(&z.Batched, "batched", z.Batched, "batches: items in the backlog")
 	f.IntVar(&z.Mails, "mails", z.Mails, "mails: how many are sent")
 	f.IntVar(&z.Commits, "commits", z.Commits, "outbox-start: transactions, ten a second")
 	f.IntVar(&z.Backlog, "backlog", z.Backlog, "outbox-backlog, outbox-wide, outbox-memory: rows that wait")
@@ -170,8 +172,8 @@ func (s *settings) prepare() error {
 	if s.Sizes.Steps < longWorkflow || s.Sizes.Mails < mailBatch {
 		return fmt.Errorf("-steps is at least %d, and -mails at least %d", longWorkflow, mailBatch)
 	}
-	if s.Sizes.Signals < 1 {
-		return errors.New("-signals is at least 1")
+	if s.Sizes.Signals < 1 || s.Sizes.Batched < 1 {
+		return errors.New("-signals and -batched are at least 1")
 	}
 	if s.Sizes.Commits < 1 || s.Sizes.Backlog < 10 {
 		return errors.New("-commits is at least 1, and -backlog at least 10")
