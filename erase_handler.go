@@ -55,7 +55,7 @@ func (c *handlerCall) attempts() (all []*dispatch.Attempt) {
 // isErased reports whether the handler's execution is gone. An erasure ends the context, so most calls need no read.
 func (c *handlerCall) isErased() bool {
 	if c.batch != nil {
-		return c.batch.IsErased()
+		return c.ctx.Err() != nil && c.batch.HasRemovedItem()
 	}
 	return c.ctx.Err() != nil && c.node.agent.IsRemoved(c.attempt)
 }

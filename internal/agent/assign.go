@@ -57,7 +57,7 @@ func (a *Agent) cancel(h raftfsm.Holding) {
 
 func (a *Agent) revoke(h raftfsm.Holding) {
 	if it := a.calls.item(h.Token); it != nil {
-		it.revoke(h.IsErased)
+		it.revoke(h.ErasedFrom != 0)
 		return
 	}
 	a.dispatcher.Revoke(store.JoinID(h.Job, h.Exec), h.Token, ErrRevoked)
@@ -75,6 +75,10 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 	revoked := tokensOf(eff.Revoked)
 	recalled := tokensOf(eff.Recalled)
 	canceled := tokensOf(eff.Canceled)
+	erased := map[uint64]bool{} // calls
+	for _, h := range eff.Revoked {
+		erased[h.ErasedFrom] = h.ErasedFrom != 0
+	}
 	var mine []*dispatch.Attempt
 	calls := map[uint64]*Call{}
 	webhooks := map[*store.Webhook]*dispatch.Webhook{}
@@ -100,8 +104,11 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 			at.StartAt = time.Now().Add(startAheadMax)
 		}
 	}
-	for _, c := range calls {
+	for number, c := range calls {
 		a.calls.add(c)
+		if erased[number] {
+			a.requeue(c.attempt)
+		}
 		for _, it := range c.items {
 			if canceled[it.Attempt.Token] { // the others must not wait
 				it.cancel()

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -9,15 +8,6 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
-
-// One poisonous item can fail every call that it is in. So a call that has failed as a whole is halved if the fault seems to
-// be an item's, and the halves run at once, each as a call of its own. A half that fails costs its items no attempt.
-//
-// An outage must not shatter the calls, so each further halving needs a new sign that others succeed. Only a first half
-// needs none, because the second may have to wait for it. Halves that get no sign dissolve, and their items share calls again.
-
-// halvedAtLastAfter is from how many attempts on the last one is halved without a sign. In a quiet job, none may ever come.
-const halvedAtLastAfter = 10
 
 // An ItemResult is what the end of a call means for one of its items.
 type ItemResult struct {
@@ -75,6 +65,7 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 
 	var leftOut, got []ItemResult
 	var blamed []Item
+	var mostFailures int
 	for _, it := range items {
 		own := it.resultOf(res)
 		switch {
@@ -83,6 +74,7 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 			continue
 		case it.err == nil && (own.Outcome == dispatch.Failed || own.Outcome == dispatch.TimedOut):
 			blamed = append(blamed, it)
+			mostFailures = max(mostFailures, it.state().failures)
 		}
 		got = append(got, ItemResult{it.Attempt, own})
 	}
@@ -104,12 +96,16 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 	}
 	for _, it := range items {
 		switch state := it.state(); {
-		case it.isAlone:
+		case c.number == 0:
 			state.callEnd = callEnd{}
 		case state.callEnd.spared && state.callEnd.failure.Half != 0:
 			state.delay = 0
 		case res.Outcome != dispatch.Succeeded || it.err != nil:
-			state.delay = c.retryDelay(state, c.agent.results.wallTime(res.Ended))
+			failures := state.failures
+			if state.callEnd.failure.GetWhole() != 0 { // the halves have failed at their own pace, and must meet again
+				failures = mostFailures
+			}
+			state.delay = c.retryDelay(state.retry, failures, c.agent.results.wallTime(res.Ended))
 		}
 	}
 	return all
@@ -128,78 +124,24 @@ func (it *Item) resultOf(res dispatch.Result) dispatch.Result {
 	case res.Outcome == dispatch.Succeeded, res.Outcome == dispatch.HandedBack:
 	case it.isCanceled:
 		res.Outcome = dispatch.Canceled
-	case res.Outcome == dispatch.Canceled && (res.Permanent || it.Attempt.AtMostOnce):
+	case res.Outcome == dispatch.Canceled && ((res.Permanent && it.err != nil) || it.Attempt.AtMostOnce):
 		res.Outcome = dispatch.Failed
 	case res.Outcome == dispatch.Canceled: // because of another item, so it runs again as if it had asked for that
 		res.Outcome = dispatch.Failed
-		res.Snooze, res.HasRetryAfter, res.Stuck = true, true, false
+		res.Snooze, res.HasRetryAfter = true, true
+		res.Permanent, res.Stuck = false, false
 	}
 	return res
 }
 
-// blame decides what becomes of the items that have failed because their call has.
-func (c *Call) blame(items []Item, res dispatch.Result) {
-	started := nanos(c.agent.results.wallTime(res.Started))
-	half := items[0].earlier // they have the same
-	isInHalf := half.GetHalf() != 0
-	for _, it := range items {
-		it.state().callEnd.failure = &store.CallFailure{Started: started, LastWasHalved: it.earlier.GetLastWasHalved()}
-	}
-	if len(items) == 1 { // the cause of a halving stays alone, so that it fails no others again
-		if isInHalf {
-			items[0].state().callEnd.failure.Half = items[0].Attempt.Token
-		}
-		return
-	}
-	isLast := slices.ContainsFunc(items, func(it Item) bool {
-		return it.state().failures+1 >= halvedAtLastAfter && !it.earlier.GetLastWasHalved() && c.agent.IsLast(it.Attempt)
-	})
-	hasPanicked := res.Stack != ""
-	halves := hasPanicked || half.GetIsFirstHalf() || isLast || c.othersSucceed(items)
-	// The items of a group stay together, so that those of other groups need not wait for their order.
-	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Attempt.Group, b.Attempt.Group) })
-	middle := len(items) / 2
-	for i, it := range items {
-		end := &it.state().callEnd
-		end.spared = (halves || isInHalf) && !it.Attempt.AtMostOnce
-		end.failure.LastWasHalved = end.failure.LastWasHalved || isLast
-		switch {
-		case !halves:
-		case i < middle:
-			end.failure.Half = items[0].Attempt.Token
-			end.failure.IsFirstHalf = true
-		default:
-			end.failure.Half = items[middle].Attempt.Token
-		}
-	}
-}
-
-// othersSucceed reports whether some of the items have failed with their previous call, too, and their job has had a
-// success since that began.
-func (c *Call) othersSucceed(items []Item) (succeed bool) {
-	var since int64
-	for _, it := range items {
-		since = max(since, it.earlier.GetStarted())
-	}
-	if since == 0 {
-		return false
-	}
-	_ = c.agent.node.Store().View(func(r *store.Reader) error { // a node that cannot read commits nothing either
-		st, err := r.Schedule(c.attempt.Job)
-		succeed = st.GetLastSuccess() >= since
-		return err
-	})
-	return succeed
-}
-
-// retryDelay returns the delay of an item that fails at a time. In place of random jitter, the retries of a job wait for the
+// retryDelay returns the delay of an item that fails at a time, after so many earlier failures. In place of random jitter, the retries of a job wait for the
 // next beat of half their full delay. So the items of a call come back together, and those that an outage has failed one by one
 // meet in full calls. The beats begin with the job's creation, so that jobs do not keep step.
-func (c *Call) retryDelay(state *attemptState, at time.Time) time.Duration {
+func (c *Call) retryDelay(r *store.Retry, failures int, at time.Time) time.Duration {
 	const noJitter = 0
-	full := retryDelay(state.retry, state.failures+1, noJitter)
+	full := retryDelay(r, failures+1, noJitter)
 	beat := full / 2
-	if state.retry.GetNoJitter() || beat <= 0 {
+	if r.GetNoJitter() || beat <= 0 {
 		return full
 	}
 	return beat - max(at.Sub(timeOf(c.created)), 0)%beat

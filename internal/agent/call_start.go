@@ -22,7 +22,7 @@ func (c *Call) arrangePayloads(as raftfsm.Assignment) {
 // last ones, so each group keeps its order.
 func (c *Call) loadPayloads(claim *payloadmem.Claim) error {
 	var size int
-	var isFull bool
+	var isFull bool // or no item may overtake one that is outdated
 	for _, it := range c.Items() {
 		if isFull {
 			it.giveBack()
@@ -30,6 +30,7 @@ func (c *Call) loadPayloads(claim *payloadmem.Claim) error {
 		}
 		payload, err := it.load()
 		if errors.Is(err, errOutdated) {
+			isFull = true
 			it.giveBack()
 			continue
 		} else if err != nil {

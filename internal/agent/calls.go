@@ -19,11 +19,11 @@ type Call struct {
 	agent   *Agent
 	attempt *dispatch.Attempt // what the dispatcher runs; it has the ID and the token of the first item
 	items   []*Item           // in the order of their tokens
+	number  uint64            // as in the records of its items; 0 for a single execution that shares no calls, as while its job has no Batch
 	created int64             // when its job was created
 
 	mu       sync.Mutex // take it after the locks of the dispatcher
 	hasBegun bool
-	isErased bool // an erasure has ended it
 	isOver   bool // the handler has returned, or was given up
 
 	resultsOnce sync.Once
@@ -35,7 +35,6 @@ type Item struct {
 	Attempt *dispatch.Attempt // the dispatcher never gets it
 
 	call    *Call
-	isAlone bool               // the state machine knows of no call: its job has no Batch at present, or it is in no group
 	earlier *store.CallFailure // of its previous attempt
 
 	// Call.mu guards the rest.
@@ -141,7 +140,7 @@ func callOf(tag any) *Call {
 
 // newCall begins a call with its first assignment.
 func (a *Agent) newCall(as raftfsm.Assignment) *Call {
-	c := &Call{agent: a, attempt: a.attemptFrom(as, nil), created: as.Record.CreatedAt}
+	c := &Call{agent: a, attempt: a.attemptFrom(as, nil), number: as.Execution.Call, created: as.Record.CreatedAt}
 	state := c.attempt.Tag.(*attemptState)
 	state.call = c
 	state.startBy, state.expiry, state.isBeyondEnd = 0, 0, false // each item has its own
@@ -155,9 +154,10 @@ func (a *Agent) newCall(as raftfsm.Assignment) *Call {
 
 // add adds an item to a call that the dispatcher has not got yet.
 func (c *Call) add(as raftfsm.Assignment) {
-	it := &Item{Attempt: c.agent.attemptFrom(as, nil), call: c, isAlone: as.Execution.Call == 0, earlier: as.Execution.CallFailure}
-	if !it.isAlone {
-		it.state().delay = c.retryDelay(it.state(), c.agent.cfg.Now())
+	it := &Item{Attempt: c.agent.attemptFrom(as, nil), call: c, earlier: as.Execution.CallFailure}
+	if c.number != 0 {
+		state := it.state()
+		state.delay = c.retryDelay(state.retry, state.failures, c.agent.cfg.Now()) // for IsLast; its end sets the real one
 	}
 	if it.Attempt.StartAt.After(c.attempt.StartAt) {
 		c.attempt.StartAt = it.Attempt.StartAt
@@ -190,11 +190,9 @@ func (c *Call) takeItems() []*Item {
 	return items
 }
 
-// IsErased reports whether an erasure has removed an item of the call while its handler ran.
-func (c *Call) IsErased() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.isErased
+// HasRemovedItem reports whether the record of an item is gone that the call has had.
+func (c *Call) HasRemovedItem() bool {
+	return slices.ContainsFunc(c.items, func(it *Item) bool { return c.agent.IsRemoved(it.Attempt) })
 }
 
 // Fail gives an item an error of its own, unless the handler has returned. The first error counts.
@@ -231,12 +229,8 @@ func (it *Item) cancel() {
 // revoke takes an item from this node. The handler must not go on with the data of an erased one.
 func (it *Item) revoke(isErased bool) {
 	c := it.call
-	c.mu.Lock()
-	endsCall := isErased && c.hasBegun && !it.hasLeft
-	c.isErased = c.isErased || endsCall
-	it.hasLeft = true
-	c.mu.Unlock()
-	if endsCall {
+	it.leave()
+	if isErased {
 		c.agent.dispatcher.Cancel(c.attempt.ID, c.attempt.Token, ErrRevoked)
 	}
 	c.endIfUnwanted()

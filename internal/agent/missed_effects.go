@@ -33,8 +33,8 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 	for id, token := range noLongerAssigned {
 		job, exec, _ := store.SplitID(id)
 		attempt := raftfsm.Holding{Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token}
-		if it := a.calls.item(token); it != nil {
-			attempt.IsErased = a.IsRemoved(it.Attempt)
+		if it := a.calls.item(token); it != nil && a.IsRemoved(it.Attempt) {
+			attempt.ErasedFrom = it.call.number
 		}
 		eff.Revoked = append(eff.Revoked, attempt)
 	}

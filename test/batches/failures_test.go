@@ -132,12 +132,14 @@ func TestPoisonFailsNoOthers(t *testing.T) {
 		poison                  []int
 		within                  time.Duration
 	}{
-		"a panic":                  {panics: true, items: 100, attempts: 1, poison: []int{37}, within: time.Second},
+		"a panic":                  {panics: true, items: 100, attempts: 1, poison: []int{37}, within: 2 * time.Second},
 		"a panic in a group":       {panics: true, items: 100, groups: 1, attempts: 1, poison: []int{37}, within: 2 * time.Second},
 		"errors":                   {items: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
 		"the last of its call":     {items: 300, attempts: 2, poison: []int{99}, within: 5 * time.Second},
 		"one in each half":         {items: 300, attempts: 2, poison: []int{0, 37, 50, 99}, within: 20 * time.Second},
 		"many groups":              {items: 300, groups: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
+		"five customers":           {items: 500, groups: 5, attempts: 3, poison: []int{37}, within: 20 * time.Second},
+		"the first of a group":     {items: 200, groups: 1, attempts: 5, poison: []int{0}, within: time.Minute},
 		"no other call":            {items: 100, poison: []int{62}, within: 6 * time.Hour},
 		"no other call in a group": {items: 100, groups: 1, poison: []int{0}, within: 6 * time.Hour},
 	} {
@@ -201,10 +203,28 @@ func TestHalvesDissolveInAnOutage(t *testing.T) {
 		}
 		isUp.Store(true)
 		p.Advance(time.Hour)
-		if after := sizes(p.take()); len(after) > 3 {
+		if after := sizes(p.take()); len(after) > 1 {
 			t.Errorf("the calls after the outage have %v items", after)
 		}
 		p.wantStatuses("succeeded:200")
+	})
+}
+
+func TestHalvesJoinAfterPanicsEverywhere(t *testing.T) {
+	var isUp atomic.Bool
+	fn := func(context.Context, []*item) error {
+		if !isUp.Load() {
+			panic("no response")
+		}
+		return nil
+	}
+	withProvider(t, chronostest.Options{}, chronos.Job{Retry: chronos.Retry{Initial: time.Minute}}, fn, func(_ *testing.T, p *provider) {
+		p.enqueue(0, 20, nil)
+		p.Advance(100 * time.Second)
+		p.take()
+		isUp.Store(true)
+		p.Advance(time.Hour)
+		p.wantSizes(20)
 	})
 }
 

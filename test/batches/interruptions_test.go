@@ -74,32 +74,48 @@ func TestCallEndsWithItsLastItem(t *testing.T) {
 }
 
 func TestEraseEndsTheCall(t *testing.T) {
-	for name, fn := range interruptible {
-		for group, want := range []string{"[1 3]", "[0 2]"} {
-			t.Run(fmt.Sprint(name, group), func(t *testing.T) {
-				var job *chronos.TypedJob[int]
-				var refusal error
-				andEnqueue := func(ctx context.Context, items []*item) error {
-					err := fn(ctx, items)
-					if ctx.Err() != nil {
-						refusal = job.Enqueue(context.WithoutCancel(ctx), 99)
-					}
-					return err
+	for name, c := range map[string]struct {
+		fn           handler
+		group        int
+		isTerminated bool
+		want         string
+	}{
+		"the first item":  {fn: lasting(time.Minute), want: "[1 2 3]"},
+		"another item":    {fn: lasting(time.Minute), group: 2, want: "[0 1 3]"},
+		"Fail":            {fn: failingEach(time.Minute), group: 2, want: "[0 1 3]"},
+		"after Terminate": {fn: lasting(time.Minute), group: 2, isTerminated: true, want: "[0 1 3]"},
+		"Permanent": {
+			fn: func(ctx context.Context, items []*item) error {
+				return chronos.Permanent(lasting(time.Minute)(ctx, items))
+			}, want: "[1 2 3]",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var job *chronos.TypedJob[int]
+			var refusal error
+			andEnqueue := func(ctx context.Context, items []*item) error {
+				err := c.fn(ctx, items)
+				if ctx.Err() != nil {
+					refusal = job.Enqueue(context.WithoutCancel(ctx), 99)
 				}
-				withProvider(t, chronostest.Options{}, once, andEnqueue, func(t *testing.T, p *provider) {
-					job = p.job
-					p.enqueue(0, 4, inGroups(2))
-					_, err := p.Scheduler().Erase(t.Context(), fmt.Sprint("g", group))
-					p.must(err)
-					p.Advance(time.Hour)
-					p.wantCalls("0s [0 1 2 3]", "100ms "+want)
-					p.wantStatuses("succeeded:2")
-					if !errors.Is(refusal, chronos.ErrFenced) {
-						t.Errorf("the handler could enqueue after the erasure: %v", refusal)
-					}
-				})
+				return err
+			}
+			withProvider(t, chronostest.Options{}, once, andEnqueue, func(t *testing.T, p *provider) {
+				job = p.job
+				all := p.enqueue(0, 4, inGroups(4))
+				if c.isTerminated {
+					p.must(p.Scheduler().Terminate(t.Context(), all[c.group].ID))
+				}
+				_, err := p.Scheduler().Erase(t.Context(), all[c.group].Group)
+				p.must(err)
+				p.Advance(time.Hour)
+				p.wantCalls("0s [0 1 2 3]", "100ms "+c.want)
+				p.wantStatuses("succeeded:3")
+				if !errors.Is(refusal, chronos.ErrFenced) {
+					t.Errorf("the handler could enqueue after the erasure: %v", refusal)
+				}
 			})
-		}
+		})
 	}
 }
 

@@ -78,24 +78,30 @@ func wantEachOnceInOrder(t *testing.T, calls []call, items, groups int) {
 	}
 }
 
-func TestItemThatOneReleaseDecodesKeepsItsPlace(t *testing.T) {
+// withTwoTypes runs a test on two nodes, of which the first decodes only numbers below 128, and the second calls fn.
+func withTwoTypes(t *testing.T, fn handler, test func(t *testing.T, p *provider)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &provider{t: t}
-		var isFirst atomic.Bool
-		isFirst.Store(true)
+		job := chronos.Job{ID: "push", Parallel: 1}
 		p.open(chronostest.Options{Nodes: 2, Define: func(s *chronos.Scheduler) {
-			if isFirst.Swap(false) {
-				chronos.BatchQueue(s, chronos.Job{ID: "push"}, func(ctx context.Context, small []*chronos.Item[int8]) error {
-					var items []*item
-					for _, it := range small {
-						items = append(items, &item{Payload: int(it.Payload)})
-					}
-					return p.noting(nil)(ctx, items)
-				})
+			if s.Status().Node != "node-1" {
+				p.job = chronos.BatchQueue(s, job, p.noting(fn))
 				return
 			}
-			p.job = chronos.BatchQueue(s, chronos.Job{ID: "push"}, p.noting(nil))
+			chronos.BatchQueue(s, job, func(ctx context.Context, small []*chronos.Item[int8]) error {
+				var items []*item
+				for _, it := range small {
+					items = append(items, &item{Payload: int(it.Payload)})
+				}
+				return p.noting(nil)(ctx, items)
+			})
 		}})
+		test(t, p)
+	})
+}
+
+func TestItemThatOneReleaseDecodesKeepsItsPlace(t *testing.T) {
+	withTwoTypes(t, nil, func(t *testing.T, p *provider) {
 		_, err := p.job.TriggerAll(t.Context(), []int{1, 999, 2}, inGroups(1))
 		p.must(err)
 		p.Advance(time.Minute)
@@ -103,6 +109,18 @@ func TestItemThatOneReleaseDecodesKeepsItsPlace(t *testing.T) {
 		if calls := p.take(); len(calls) != 2 || fmt.Sprint(calls[0].numbers, calls[1].numbers) != "[1] [999 2]" {
 			t.Errorf("the calls are %v", calls)
 		}
+	})
+}
+
+func TestItemsThatWaitForOneReleaseHoldUpNoOthers(t *testing.T) {
+	withTwoTypes(t, lasting(time.Minute), func(_ *testing.T, p *provider) {
+		for _, n := range []int{997, 998, 999, 1, 2} {
+			p.enqueue(n, n+1, inGroups(1_000))
+			p.Advance(5 * time.Second)
+		}
+		p.wantSizes(1, 1, 1) // 997, 1 and 2
+		p.Advance(time.Minute)
+		p.wantSizes(2)
 	})
 }
 

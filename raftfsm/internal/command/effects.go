@@ -94,7 +94,7 @@ type Holding struct {
 	Incarnation     uint64
 	Token           uint64
 	Reason          store.Reason
-	IsErased        bool // of a revoked attempt: its execution is being erased
+	ErasedFrom      uint64 // of a revoked attempt: the call that has to end, because the execution is erased
 }
 
 // ChangeKind says what happened to a job or an execution.

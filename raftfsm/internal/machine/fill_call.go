@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -17,6 +18,13 @@ func isAloneInCall(def *store.Definition, x *store.Execution) bool {
 
 // keepsOrder reports whether the group of an item has one call at a time, and an item that waits for a retry holds it up.
 func keepsOrder(def *store.Definition, x *store.Execution) bool { return !hasRoomFor(def, x, 1) }
+
+// isInSamePart reports whether x belongs to the same part of a halved call as an item that is in a call already. A half that
+// has dissolved also takes the halves along that wait behind it in its group, which would never get to dissolve themselves.
+func isInSamePart(x, with *store.Execution) bool {
+	a, b := x.CallFailure, with.CallFailure
+	return a.GetWhole() == b.GetWhole() && (a.GetHalf() == b.GetHalf() || (b.GetHalf() == 0 && x.Group != "" && x.Group == with.Group))
+}
 
 // A filling is a call while it takes items.
 type filling struct {
@@ -82,6 +90,7 @@ func (e *entry) assignCall(job *jobState, opener ledgerRecord, node string) erro
 // roomInCall returns how many items a call may have. That of a suspect must fit into its trial.
 func (e *entry) roomInCall(job *jobState, opener *store.Execution, node string) int {
 	size := int(job.definition().Batch.Size)
+	size = min(size, cmp.Or(int(opener.CallFailure.GetHalfSize()), size))
 	if trial := e.trialOn(node, job, opener); isSuspect(opener) && hasRoomInTrial(trial, opener) {
 		return min(size, int(opener.TrialWidth-trial.GetRunning()))
 	}
@@ -118,7 +127,8 @@ func (e *entry) fill(f *filling) error {
 
 // takeContenders takes the first items of the call queue that may join a call.
 func (e *entry) takeContenders(f *filling) error {
-	queued, err := e.queueHead(callQueue(f.job.id), f.job.definition().Batch.Size)
+	const passedMax = 16 // that may not join, for each item of the call
+	queued, err := e.queueHead(callQueue(f.job.id), min(f.job.definition().Batch.Size, int64(f.size)*passedMax))
 	if err != nil {
 		return err
 	}
@@ -126,31 +136,36 @@ func (e *entry) takeContenders(f *filling) error {
 		if len(f.items) == f.size {
 			break
 		}
-		x, g, err := e.loadContender(f.job, w)
-		if err != nil {
-			return err
-		}
-		joins, err := e.mayJoin(f, w.Exec, x)
-		if err == nil && joins {
-			joins, err = e.passOrAwaitGroupRate(f.job, g, x)
-		}
-		if err != nil {
-			return err
-		}
-		if !joins || !e.groupLetsStart(f.job, g, x, g.Active-1) { // it deals with that when it is the opener
-			continue
-		}
-		if err := e.stopWaiting(f.job, w.Exec, x); err != nil {
-			return err
-		}
-		g.Contender = ""
-		g.Running++
-		f.items = append(f.items, ledgerRecord{w.Exec, x})
-		if err := e.addShare(f, g, x); err != nil {
+		if err := e.takeContender(f, w.Exec); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// takeContender takes an item of the call queue if it may join a call. If not, it meets its obstacle as an opener.
+func (e *entry) takeContender(f *filling, exec string) error {
+	x, err := e.loadWaiting(f.job.id, exec, waitsForCall)
+	if err != nil {
+		return err
+	}
+	if joins, err := e.mayJoin(f, exec, x, f.items[0].x); !joins || err != nil {
+		return err
+	}
+	g, err := e.loadGroup(groupOf(f.job, x))
+	if err != nil || !e.groupLetsStart(f.job, g, x, g.Active-1) {
+		return err
+	}
+	if passes, err := e.passOrAwaitGroupRate(f.job, g, x); !passes || err != nil {
+		return err
+	}
+	if err := e.stopWaiting(f.job, exec, x); err != nil {
+		return err
+	}
+	g.Contender = ""
+	g.Running++
+	f.items = append(f.items, ledgerRecord{exec, x})
+	return e.addShare(f, g, x)
 }
 
 // addShare notes that a group has given its first item to a call.
@@ -200,7 +215,7 @@ func (e *entry) takeNext(f *filling, s *share) error {
 		if err != nil {
 			return err
 		}
-		joins, err := e.mayJoin(f, next.exec, next.x)
+		joins, err := e.mayJoin(f, next.exec, next.x, s.first)
 		switch {
 		case err != nil:
 			return err
@@ -226,11 +241,10 @@ func (e *entry) takeFromGroup(f *filling, s *share, list store.GroupList, next l
 	return err
 }
 
-// mayJoin reports whether an item may start now, and in the company of a call's opener.
-func (e *entry) mayJoin(f *filling, exec string, x *store.Execution) (bool, error) {
-	opener := f.items[0].x
+// mayJoin reports whether an item may start now, and in the company of an item of a call.
+func (e *entry) mayJoin(f *filling, exec string, x, with *store.Execution) (bool, error) {
 	switch {
-	case x.CallFailure.GetHalf() != opener.CallFailure.GetHalf(), x.TrialWidth != opener.TrialWidth:
+	case !isInSamePart(x, with), x.TrialWidth != with.TrialWidth:
 		return false, nil
 	case e.obstacleTo(f.job, x, noObstacle) != noObstacle, isExpiredAt(f.job, x, e.now), e.turnsAway(f.node, f.job, x):
 		return false, nil

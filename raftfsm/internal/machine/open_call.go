@@ -15,6 +15,7 @@ import (
 // a call fills up while it waits.
 //
 // A job has one opener at a time, or the openers would have nobody left to take. With Batch.ByGroup, each group has its own.
+// The items that a node has declined have a second opener, because they may wait for a node that the others do not need.
 //
 // An entry looks only at the jobs that it has changed. All else is left to the job's timer, so a restart changes nothing.
 
@@ -44,7 +45,7 @@ func (e *entry) callTime(def *store.Definition, g groupState, x *store.Execution
 	if def.Batch.ByGroup && (countReady(def, g, x) >= def.Batch.Size || isAloneInCall(def, x)) {
 		return e.now
 	}
-	since := max(x.ReadyAt, x.CreatedAt)
+	since := min(max(x.ReadyAt, x.CreatedAt), e.now)
 	at := since + def.Batch.Wait
 	if wasAttempted(x) || g.Retries > 0 { // it has had its wait
 		at = min(at, e.now+retriesGather)
@@ -138,8 +139,9 @@ func (e *entry) openCalls() error {
 		if err != nil {
 			return err
 		}
+		lacked := job.state.CallLacks
 		timer, err := e.openCallsOf(job, e.callQueues[id])
-		if err == nil {
+		if err == nil && (timer != job.state.CallAt || lacked != job.state.CallLacks) {
 			err = e.saveCallTimer(job, timer)
 		}
 		if err != nil {
@@ -161,93 +163,114 @@ func (e *entry) openCallsOf(job *jobState, newest int64) (timer int64, err error
 		if e.atWorkLimit() {
 			return e.now, nil
 		}
-		var at int64
-		if batch.ByGroup {
-			at, err = e.firstCallTime(job)
-		} else {
-			at, err = e.sharedCallTime(job, newest)
+		next, err := e.nextCall(job, newest)
+		if err != nil || next.at == never || next.at > e.now {
+			return next.at, err
 		}
-		if err != nil || at == never || at > e.now {
-			return at, err
-		}
-		if err := e.sendOpener(job); err != nil {
+		if err := e.sendOpener(job, next.opener); err != nil {
 			return never, err
 		}
 	}
 	return never, nil
 }
 
-// dueTimeOf returns when the call of a queued item is due. A time beyond its wait is from a clock that ran ahead.
-func (e *entry) dueTimeOf(job *jobState, x *store.Execution) int64 {
-	if x.CallAt > e.now+job.definition().Batch.Wait+rateSlack {
-		return e.now
-	}
-	return x.CallAt
+// A plannedCall says when the next call of a job is due, and which item opens it.
+type plannedCall struct {
+	at     int64 // never while the job has an opener
+	opener string
 }
 
-// firstCallTime returns when the next call of a job with Batch.ByGroup is due.
-func (e *entry) firstCallTime(job *jobState) (int64, error) {
-	_, first, err := e.firstQueued(callQueue(job.id))
-	if err != nil {
-		return never, err
+func (e *entry) nextCall(job *jobState, newest int64) (plannedCall, error) {
+	batch := job.definition().Batch
+	first, x, err := e.firstQueued(callQueue(job.id))
+	if err != nil || batch.ByGroup {
+		return plannedCall{x.GetCallAt(), first.Exec}, err
 	}
-	return e.dueTimeOf(job, first), nil
+	if isOut, err := e.isOpenerOut(job, false); isOut || err != nil {
+		return plannedCall{}, err
+	}
+	passesDeclined, err := e.isOpenerOut(job, true)
+	switch timer := job.state.CallAt; {
+	case err != nil:
+		return plannedCall{}, err
+	case passesDeclined:
+	case int64(e.m.waitingForCall[job.id]) >= batch.Size:
+		return plannedCall{e.now, first.Exec}, nil
+	case timer > e.now && job.state.CallLacks > 0: // saves reading the queue for each new item
+		return plannedCall{min(timer, cmp.Or(newest, timer)), first.Exec}, nil
+	}
+	return e.readCallQueue(job, passesDeclined)
 }
 
-// sharedCallTime returns when the next call of a job without Batch.ByGroup is due, never while it has an opener.
-func (e *entry) sharedCallTime(job *jobState, newest int64) (int64, error) {
-	if job.state.Opener != "" {
-		if opener, err := e.tx.Execution(job.id, job.state.Opener); err != nil || isOpener(opener) {
-			return never, err
-		}
+// opener returns where a job notes its opener, or that of its declined items.
+func (job *jobState) opener(ofDeclined bool) *string {
+	if ofDeclined {
+		return &job.state.DeclinedOpener
 	}
+	return &job.state.Opener
+}
+
+func wasDeclined(x *store.Execution) bool { return len(x.DeclinedBy) > 0 }
+
+// isOpenerOut reports whether an opener of a job is still on its way to a node.
+func (e *entry) isOpenerOut(job *jobState, ofDeclined bool) (bool, error) {
+	exec := *job.opener(ofDeclined)
+	if exec == "" {
+		return false, nil
+	}
+	x, err := e.tx.Execution(job.id, exec)
+	return isOpener(x) && wasDeclined(x) == ofDeclined, err
+}
+
+// readCallQueue plans the next call from the items that wait for it, and notes how many it lacks.
+func (e *entry) readCallQueue(job *jobState, passesDeclined bool) (next plannedCall, _ error) {
 	def := job.definition()
-	if int64(e.m.waitingForCall[job.id]) >= def.Batch.Size {
-		return e.now, nil
-	}
-	mostReady := int64(job.state.ActiveGrouped+job.state.Queued) - int64(len(e.m.attempts[job.id]))
-	if timer := job.state.CallAt; timer > e.now && mostReady < def.Batch.Size { // saves reading the queue for each new item
-		return min(timer, cmp.Or(newest, timer)), nil
-	}
 	queued, err := e.queueHead(callQueue(job.id), def.Batch.Size)
 	if err != nil {
-		return never, err
+		return next, err
 	}
-	var ready int64
-	due := int64(store.Forever)
+	job.state.CallLacks = def.Batch.Size
 	for _, w := range queued {
-		x, g, err := e.loadContender(job, w)
+		x, err := e.loadWaiting(job.id, w.Exec, waitsForCall)
 		if err != nil {
-			return never, err
+			return next, err
 		}
-		ready += countReady(def, g, x)
-		due = min(due, e.dueTimeOf(job, x))
-		if ready >= def.Batch.Size || due <= e.now {
-			return e.now, nil
+		if passesDeclined && wasDeclined(x) {
+			continue
+		}
+		g, err := e.loadGroup(groupOf(job, x))
+		if err != nil {
+			return next, err
+		}
+		job.state.CallLacks -= countReady(def, g, x)
+		next = plannedCall{min(cmp.Or(next.at, x.CallAt), x.CallAt), cmp.Or(next.opener, w.Exec)}
+		if job.state.CallLacks <= 0 || next.at <= e.now {
+			return plannedCall{e.now, next.opener}, nil
 		}
 	}
-	return due, nil
-}
-
-// loadContender reads an item of the call queue, and its group.
-func (e *entry) loadContender(job *jobState, w store.WaitingEntry) (x *store.Execution, g groupState, err error) {
-	if x, err = e.loadWaiting(job.id, w.Exec, waitsForCall); err == nil {
-		g, err = e.loadGroup(groupOf(job, x))
+	if passesDeclined { // the count is not that of the whole queue
+		job.state.CallLacks = 0
 	}
-	return x, g, err
+	return next, nil
 }
 
-// sendOpener has the first item of the call queue ask for a slot and a node.
-func (e *entry) sendOpener(job *jobState) error {
-	w, x, err := e.firstQueued(callQueue(job.id))
+// countTowardCall notes that the next call of a job may have up to so many more items.
+func (job *jobState) countTowardCall(items int64) {
+	job.state.CallLacks = max(job.state.CallLacks-items, 0)
+}
+
+// sendOpener has an item of the call queue ask for a slot and a node.
+func (e *entry) sendOpener(job *jobState, exec string) error {
+	x, err := e.loadWaiting(job.id, exec, waitsForCall)
 	if err != nil {
 		return err
 	}
-	if err := e.stopWaiting(job, w.Exec, x); err != nil {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
-	job.state.Opener = w.Exec
-	if err := e.placeOrPostponeIfTooBig(job, w.Exec, x, (*entry).queueForSlotOrNode); err != nil {
+	job.state.CallLacks = 0
+	*job.opener(wasDeclined(x)) = exec
+	if err := e.placeOrPostponeIfTooBig(job, exec, x, (*entry).queueForSlotOrNode); err != nil {
 		return err
 	}
 	e.countWorkOf(job, x)
@@ -258,11 +281,13 @@ func (e *entry) sendOpener(job *jobState) error {
 func (e *entry) deferCalls() error {
 	for _, id := range slices.Sorted(maps.Keys(e.callQueues)) {
 		job, err := e.loadJob(id)
-		if err == nil {
-			err = e.saveCallTimer(job, e.timerForFreshLook(job))
-		}
 		if err != nil {
 			return err
+		}
+		if timer := e.timerForFreshLook(job); timer != job.state.CallAt {
+			if err := e.saveCallTimer(job, timer); err != nil {
+				return err
+			}
 		}
 	}
 	e.callQueues = nil
@@ -279,9 +304,6 @@ func (e *entry) timerForFreshLook(job *jobState) int64 {
 
 // saveCallTimer is setCallTimer for a job that is saved already.
 func (e *entry) saveCallTimer(job *jobState, at int64) error {
-	if at == job.state.CallAt {
-		return nil
-	}
 	if err := e.setCallTimer(job, at); err != nil {
 		return err
 	}
@@ -290,6 +312,9 @@ func (e *entry) saveCallTimer(job *jobState, at int64) error {
 
 // setCallTimer sets when the planner sends OpenCall for a job. The caller saves the job.
 func (e *entry) setCallTimer(job *jobState, at int64) error {
+	if at == job.state.CallAt {
+		return nil
+	}
 	if old := job.state.CallAt; old != never {
 		if err := e.tx.DeleteDue(store.DueEntry{At: old, Kind: store.DueCall, Job: job.id}); err != nil {
 			return err

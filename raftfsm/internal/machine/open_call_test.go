@@ -49,7 +49,7 @@ func (c callAudit) add(job string, x *store.Execution) (holds bool, _ error) {
 	c.items[x.Call]++
 	first := cmp.Or(c.first[x.Call], x)
 	c.first[x.Call] = first
-	if x.Node != first.Node || x.Slot != first.Slot || x.CallFailure.GetHalf() != first.CallFailure.GetHalf() || c.items[x.Call] > int(x.CallSize) {
+	if x.Node != first.Node || x.Slot != first.Slot || x.CallFailure.GetWhole() != first.CallFailure.GetWhole() || c.items[x.Call] > int(x.CallSize) {
 		return false, fmt.Errorf("{%v} is in one call with {%v}", x, first)
 	}
 	return first == x, nil
@@ -108,7 +108,7 @@ func (v *varied) withCalls() {
 				open.BatchHandlers = open.Handlers
 			}
 			if f := c.GetFinish(); f != nil && v.oneIn(3) {
-				f.Spared, f.CallFailure = v.oneIn(2), &store.CallFailure{Half: uint64(v.pick(3))}
+				f.Spared, f.CallFailure = v.oneIn(2), &store.CallFailure{Half: uint64(v.pick(3)), Whole: uint64(v.pick(2)), HalfSize: uint32(v.pick(3))}
 			}
 			return c
 		}

@@ -140,6 +140,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.record.Note = e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
+	job.state.CallLacks = 0
 	if err := e.setKind(job); err != nil { // first, because the executions that the edit moves copy the kind
 		return err
 	}

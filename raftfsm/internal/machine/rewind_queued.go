@@ -15,6 +15,9 @@ func QueuedAfter(x *store.Execution, limit int64) bool {
 	switch x.GetWait() {
 	case waitsForNode, waitsAtKey:
 		return queuedAt(x) > limit
+	case waitsForCall:
+		ranksByTurn := x.Rank != x.CallAt
+		return x.ReadyAt > limit || (ranksByTurn && queuedAt(x) > limit)
 	case waitsInJobQueue, waitsForResume:
 		mayHaveJitter := x.Origin == store.Origin_ORIGIN_SCHEDULE && x.CreatedAt <= limit
 		return x.ReadyAt > limit && !mayHaveJitter

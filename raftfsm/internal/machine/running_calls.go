@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -42,23 +43,25 @@ func (g groupState) leaveCall(call uint64) {
 	}
 }
 
-// markCallErased notes in the other items of a call that one of them is being erased, so that the handler adds nothing
-// about it in their names.
-func (e *entry) markCallErased(job *jobState, exec string, x *store.Execution) error {
-	if x.Wait != onNode || x.CallIsErased || !e.callGoesOn(x) {
+// endCallForErasure has a node end the call that has got an erased execution, even if that was terminated before. It marks the
+// call's items, so that the handler adds nothing about the execution in their names.
+func (e *entry) endCallForErasure(job *jobState, exec string, x *store.Execution) error {
+	if e.m.itemsOfCall[x.Call] == 0 {
 		return nil
 	}
 	inCall := attemptsByJob{job.id: e.m.attempts[job.id]}.list(ledgerKey{}, func(a assignee) bool { return a.call == x.Call })
-	for _, one := range inCall {
-		if one.exec == exec {
-			continue
-		}
-		other, err := e.loadWaiting(job.id, one.exec, onNode)
-		if err != nil {
+	for i, one := range inCall {
+		item, err := e.loadWaiting(job.id, one.exec, onNode)
+		if err != nil || item.CallIsErased { // by an earlier erasure, like the others
 			return err
 		}
-		other.CallIsErased = true
-		if err := e.tx.PutExecution(job.id, one.exec, other); err != nil {
+		if i == 0 {
+			e.eff.Revoked = append(e.eff.Revoked, command.Holding{
+				Job: job.id, Exec: exec, Node: item.Node, Incarnation: item.Incarnation, Token: x.Token, ErasedFrom: x.Call,
+			})
+		}
+		item.CallIsErased = true
+		if err := e.tx.PutExecution(job.id, one.exec, item); err != nil {
 			return err
 		}
 	}

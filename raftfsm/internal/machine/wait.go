@@ -176,6 +176,7 @@ func (e *entry) waitInJobQueue(job *jobState, exec string, x *store.Execution) e
 // waitInLine puts an execution into the line of its group, at its position. The caller saves the group.
 func (e *entry) waitInLine(job *jobState, g groupState, exec string, x *store.Execution) error {
 	job.state.Queued++
+	job.countTowardCall(1)
 	if err := e.addMember(g, store.LineList, exec, x); err != nil {
 		return err
 	}
@@ -267,6 +268,7 @@ func (e *entry) waitForCall(job *jobState, exec string, x *store.Execution) erro
 		return err
 	}
 	x.DeadlineAt = e.deadlineOf(job, x)
+	job.countTowardCall(countReady(job.definition(), g, x))
 	return e.enterCallQueue(job, exec, x, e.callTime(job.definition(), g, x), e.rankOf(job, x))
 }
 

@@ -2026,6 +2026,8 @@ type Schedule struct {
 	EndedChildren   uint64      `protobuf:"varint,370,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`         // ended executions with holders: kept/{job}/{EndedChild}
 	CallAt          int64       `protobuf:"varint,380,opt,name=call_at,json=callAt,proto3" json:"call_at,omitempty"`                              // in the due index: the items with WAIT_CALL are looked at then; 0 = none
 	Opener          string      `protobuf:"bytes,381,opt,name=opener,proto3" json:"opener,omitempty"`                                             // execution key of the item that has last left to open a call
+	DeclinedOpener  string      `protobuf:"bytes,382,opt,name=declined_opener,json=declinedOpener,proto3" json:"declined_opener,omitempty"`       // likewise, among those that a node has declined
+	CallLacks       int64       `protobuf:"varint,383,opt,name=call_lacks,json=callLacks,proto3" json:"call_lacks,omitempty"`                     // the next call is not full before so many more items are ready
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2618,6 +2620,20 @@ func (x *Schedule) GetOpener() string {
 		return x.Opener
 	}
 	return ""
+}
+
+func (x *Schedule) GetDeclinedOpener() string {
+	if x != nil {
+		return x.DeclinedOpener
+	}
+	return ""
+}
+
+func (x *Schedule) GetCallLacks() int64 {
+	if x != nil {
+		return x.CallLacks
+	}
+	return 0
 }
 
 // JobPause is one of several pauses that a job has at once.
@@ -3261,13 +3277,16 @@ func (x *Batch) GetByGroup() bool {
 
 // CallFailure is what an item keeps of a call that has failed as a whole. Only nodes write it. From feature level 10 on.
 type CallFailure struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Started       int64                  `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // of that call
-	Half          uint64                 `protobuf:"varint,2,opt,name=half,proto3" json:"half,omitempty"`       // its next call has only items with the same number; 0 = it is in no half
-	IsFirstHalf   bool                   `protobuf:"varint,3,opt,name=is_first_half,json=isFirstHalf,proto3" json:"is_first_half,omitempty"`
-	LastWasHalved bool                   `protobuf:"varint,4,opt,name=last_was_halved,json=lastWasHalved,proto3" json:"last_was_halved,omitempty"` // what would have been its last attempt has been halved before
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Started          int64                  `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // of that call
+	Half             uint64                 `protobuf:"varint,2,opt,name=half,proto3" json:"half,omitempty"`       // its next call has only items with the same number; 0 = it is in no half
+	HalfSize         uint32                 `protobuf:"varint,5,opt,name=half_size,json=halfSize,proto3" json:"half_size,omitempty"`
+	IsFirstHalf      bool                   `protobuf:"varint,3,opt,name=is_first_half,json=isFirstHalf,proto3" json:"is_first_half,omitempty"`
+	Whole            uint64                 `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`                                                 // names the call that was halved first; outside a half, it shares calls only with items of that one
+	LastWasHalved    bool                   `protobuf:"varint,4,opt,name=last_was_halved,json=lastWasHalved,proto3" json:"last_was_halved,omitempty"`          // what would have been its last attempt has been halved before
+	BlockerWasHalved bool                   `protobuf:"varint,7,opt,name=blocker_was_halved,json=blockerWasHalved,proto3" json:"blocker_was_halved,omitempty"` // so has a call that held up all other items of its job
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *CallFailure) Reset() {
@@ -3314,6 +3333,13 @@ func (x *CallFailure) GetHalf() uint64 {
 	return 0
 }
 
+func (x *CallFailure) GetHalfSize() uint32 {
+	if x != nil {
+		return x.HalfSize
+	}
+	return 0
+}
+
 func (x *CallFailure) GetIsFirstHalf() bool {
 	if x != nil {
 		return x.IsFirstHalf
@@ -3321,9 +3347,23 @@ func (x *CallFailure) GetIsFirstHalf() bool {
 	return false
 }
 
+func (x *CallFailure) GetWhole() uint64 {
+	if x != nil {
+		return x.Whole
+	}
+	return 0
+}
+
 func (x *CallFailure) GetLastWasHalved() bool {
 	if x != nil {
 		return x.LastWasHalved
+	}
+	return false
+}
+
+func (x *CallFailure) GetBlockerWasHalved() bool {
+	if x != nil {
+		return x.BlockerWasHalved
 	}
 	return false
 }
@@ -10132,7 +10172,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xaa\x17\n" +
+	"definition\"\xf4\x17\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -10230,7 +10270,10 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fhas_had_parents\x18\xf3\x02 \x01(\bR\rhasHadParents\x12&\n" +
 	"\x0eended_children\x18\xf2\x02 \x01(\x04R\rendedChildren\x12\x18\n" +
 	"\acall_at\x18\xfc\x02 \x01(\x03R\x06callAt\x12\x17\n" +
-	"\x06opener\x18\xfd\x02 \x01(\tR\x06openerJ\x04\bF\x10G\"k\n" +
+	"\x06opener\x18\xfd\x02 \x01(\tR\x06opener\x12(\n" +
+	"\x0fdeclined_opener\x18\xfe\x02 \x01(\tR\x0edeclinedOpener\x12\x1e\n" +
+	"\n" +
+	"call_lacks\x18\xff\x02 \x01(\x03R\tcallLacksJ\x04\bF\x10G\"k\n" +
 	"\bJobPause\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x14\n" +
@@ -10291,12 +10334,15 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05Batch\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x12\n" +
 	"\x04wait\x18\x02 \x01(\x03R\x04wait\x12\x19\n" +
-	"\bby_group\x18\x03 \x01(\bR\abyGroup\"\x87\x01\n" +
+	"\bby_group\x18\x03 \x01(\bR\abyGroup\"\xe8\x01\n" +
 	"\vCallFailure\x12\x18\n" +
 	"\astarted\x18\x01 \x01(\x03R\astarted\x12\x12\n" +
-	"\x04half\x18\x02 \x01(\x04R\x04half\x12\"\n" +
-	"\ris_first_half\x18\x03 \x01(\bR\visFirstHalf\x12&\n" +
-	"\x0flast_was_halved\x18\x04 \x01(\bR\rlastWasHalved\"9\n" +
+	"\x04half\x18\x02 \x01(\x04R\x04half\x12\x1b\n" +
+	"\thalf_size\x18\x05 \x01(\rR\bhalfSize\x12\"\n" +
+	"\ris_first_half\x18\x03 \x01(\bR\visFirstHalf\x12\x14\n" +
+	"\x05whole\x18\x06 \x01(\x04R\x05whole\x12&\n" +
+	"\x0flast_was_halved\x18\x04 \x01(\bR\rlastWasHalved\x12,\n" +
+	"\x12blocker_was_halved\x18\a \x01(\bR\x10blockerWasHalved\"9\n" +
 	"\tGroupCall\x12\x12\n" +
 	"\x04call\x18\x01 \x01(\x04R\x04call\x12\x18\n" +
 	"\afurther\x18\x02 \x01(\x04R\afurther\"\xdb$\n" +

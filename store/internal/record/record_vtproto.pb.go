@@ -1043,6 +1043,22 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.CallLacks != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CallLacks))
+		i--
+		dAtA[i] = 0x17
+		i--
+		dAtA[i] = 0xf8
+	}
+	if len(m.DeclinedOpener) > 0 {
+		i -= len(m.DeclinedOpener)
+		copy(dAtA[i:], m.DeclinedOpener)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.DeclinedOpener)))
+		i--
+		dAtA[i] = 0x17
+		i--
+		dAtA[i] = 0xf2
+	}
 	if len(m.Opener) > 0 {
 		i -= len(m.Opener)
 		copy(dAtA[i:], m.Opener)
@@ -2255,6 +2271,26 @@ func (m *CallFailure) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.BlockerWasHalved {
+		i--
+		if m.BlockerWasHalved {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x38
+	}
+	if m.Whole != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Whole))
+		i--
+		dAtA[i] = 0x30
+	}
+	if m.HalfSize != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HalfSize))
+		i--
+		dAtA[i] = 0x28
 	}
 	if m.LastWasHalved {
 		i--
@@ -9082,6 +9118,13 @@ func (m *Schedule) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	l = len(m.DeclinedOpener)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.CallLacks != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.CallLacks))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -9331,6 +9374,15 @@ func (m *CallFailure) SizeVT() (n int) {
 		n += 2
 	}
 	if m.LastWasHalved {
+		n += 2
+	}
+	if m.HalfSize != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.HalfSize))
+	}
+	if m.Whole != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Whole))
+	}
+	if m.BlockerWasHalved {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -16339,6 +16391,57 @@ func (m *Schedule) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 			}
 			m.Opener = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 382:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeclinedOpener", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.DeclinedOpener = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 383:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CallLacks", wireType)
+			}
+			m.CallLacks = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.CallLacks |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -17956,6 +18059,64 @@ func (m *CallFailure) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.LastWasHalved = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HalfSize", wireType)
+			}
+			m.HalfSize = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.HalfSize |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Whole", wireType)
+			}
+			m.Whole = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Whole |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field BlockerWasHalved", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.BlockerWasHalved = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
