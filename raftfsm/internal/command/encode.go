@@ -122,7 +122,7 @@ func (e *encoder) trigger(c *Trigger) {
 }
 
 func (e *encoder) finish(c *Finish) {
-	if e.declines(c.Progress != nil || c.Retry != nil || len(c.Output)+len(c.Log) > smallData || len(c.unknownFields) > 0) {
+	if e.declines(c.Progress != nil || c.Retry != nil || c.CallFailure != nil || len(c.Output)+len(c.Log) > smallData || len(c.unknownFields) > 0) {
 		return
 	}
 	start := e.begin(18)
@@ -150,6 +150,8 @@ func (e *encoder) finish(c *Finish) {
 	e.text(330, c.ContinuedFrom)
 	e.number(370, uint64(c.Awaited))
 	e.text(371, c.AwaitedName)
+	e.number(380, uint64(c.CallSize))
+	e.flag(381, c.Spared)
 	e.end(start)
 }
 
