@@ -54,6 +54,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		x.CallFailure = c.CallFailure
 		clearSuspicion(x) // its node has survived it
 		e.observed.CountAttempt(job.kind(), c.Started-x.ReadyAt, c.Ended-c.Started)
+		e.observed.CountCall(job.kind(), endsCall && c.CallSize > 0)
 		if c.ShortHistory && len(x.History) > 1 {
 			x.Elided += int32(len(x.History) - 1)
 			x.History = x.History[:1:1]

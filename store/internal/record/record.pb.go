@@ -7527,6 +7527,7 @@ type Activity struct {
 	BacklogBefore uint64                 `protobuf:"varint,7,opt,name=backlog_before,json=backlogBefore,proto3" json:"backlog_before,omitempty"`
 	BacklogPeak   uint64                 `protobuf:"varint,8,opt,name=backlog_peak,json=backlogPeak,proto3" json:"backlog_peak,omitempty"`
 	PeakAt        int64                  `protobuf:"varint,9,opt,name=peak_at,json=peakAt,proto3" json:"peak_at,omitempty"` // when the backlog was last that high
+	Calls         uint64                 `protobuf:"varint,10,opt,name=calls,proto3" json:"calls,omitempty"`                // of jobs with a Batch; run has an attempt for each of their items. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7620,6 +7621,13 @@ func (x *Activity) GetBacklogPeak() uint64 {
 func (x *Activity) GetPeakAt() int64 {
 	if x != nil {
 		return x.PeakAt
+	}
+	return 0
+}
+
+func (x *Activity) GetCalls() uint64 {
+	if x != nil {
+		return x.Calls
 	}
 	return 0
 }
@@ -10775,7 +10783,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x19\n" +
 	"\blast_put\x18\x03 \x01(\x03R\alastPut\" \n" +
 	"\x06Counts\x12\x16\n" +
-	"\x06counts\x18\x01 \x03(\x04R\x06counts\"\xa9\x02\n" +
+	"\x06counts\x18\x01 \x03(\x04R\x06counts\"\xbf\x02\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n" +
 	"\x06period\x18\x02 \x01(\x03R\x06period\x12\x14\n" +
@@ -10785,7 +10793,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x03run\x18\x06 \x01(\v2\x1b.chronos.store.v1.HistogramR\x03run\x12%\n" +
 	"\x0ebacklog_before\x18\a \x01(\x04R\rbacklogBefore\x12!\n" +
 	"\fbacklog_peak\x18\b \x01(\x04R\vbacklogPeak\x12\x17\n" +
-	"\apeak_at\x18\t \x01(\x03R\x06peakAt\"]\n" +
+	"\apeak_at\x18\t \x01(\x03R\x06peakAt\x12\x14\n" +
+	"\x05calls\x18\n" +
+	" \x01(\x04R\x05calls\"]\n" +
 	"\tHistogram\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
 	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x10\n" +

@@ -6263,6 +6263,11 @@ func (m *Activity) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Calls != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Calls))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.PeakAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PeakAt))
 		i--
@@ -10956,6 +10961,9 @@ func (m *Activity) SizeVT() (n int) {
 	}
 	if m.PeakAt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.PeakAt))
+	}
+	if m.Calls != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Calls))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -28584,6 +28592,25 @@ func (m *Activity) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.PeakAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Calls", wireType)
+			}
+			m.Calls = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Calls |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

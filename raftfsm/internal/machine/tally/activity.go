@@ -22,6 +22,7 @@ type observation struct {
 	status    store.Status // how the executions have ended, if ends > 0
 	ends      uint64
 	retries   uint64
+	calls     uint64
 	isAttempt bool
 	wait, run int64 // of an attempt
 }
@@ -40,6 +41,13 @@ func (obs *Observations) CountRetry(kind uint32) { obs.add(observation{kind: kin
 // CountAttempt notes how long an attempt has waited for its start, and how long it has run.
 func (obs *Observations) CountAttempt(kind uint32, wait, run int64) {
 	obs.add(observation{kind: kind, isAttempt: true, wait: wait, run: run})
+}
+
+// CountCall counts a call of a job with a Batch, if the attempt that has just been counted ends one.
+func (obs *Observations) CountCall(kind uint32, endsCall bool) {
+	if endsCall {
+		obs.add(observation{kind: kind, calls: 1})
+	}
 }
 
 func (obs *Observations) add(o observation) {
@@ -83,6 +91,7 @@ func (obs *Observations) Save(tx *store.Tx, now int64, changes map[uint32]int64)
 
 func (o observation) addTo(a *store.Activity) {
 	a.Retried += o.retries
+	a.Calls += o.calls
 	if o.ends > 0 {
 		a.Ended = store.AddAt(a.Ended, int(o.status), o.ends)
 	}
