@@ -102,6 +102,7 @@ func jobFields(j *chronos.Job, content *payload) fields {
 		"trigger_overlap": oneOf(&j.TriggerOverlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
 			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
 		"parallel":     integer(&j.Parallel),
+		"batch":        batch(&j.Batch),
 		"buffer_max":   integer(&j.BufferMax),
 		"misfire":      oneOf(&j.Misfire, chronos.MisfireLatest, chronos.MisfireEarliest, chronos.MisfireAll, chronos.MisfireSkip),
 		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline), "expires": duration(&j.Expires),
@@ -257,6 +258,10 @@ func concurrency(to *chronos.Concurrency) func(located) {
 		"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per),
 		"per_group": integer(&to.PerGroup), "rate_per_group": integer(&to.RatePerGroup),
 	})
+}
+
+func batch(to *chronos.Batch) func(located) {
+	return object(fields{"size": integer(&to.Size), "wait": duration(&to.Wait), "by_group": boolean(&to.ByGroup)})
 }
 
 func retention(to *chronos.Retention) func(located) {

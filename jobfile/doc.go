@@ -31,6 +31,9 @@
 // A payload is a text (payload), any JSON (payload_json, which the handler gets without white
 // space), or bytes (payload_base64).
 //
+// The job of a [chronos.BatchQueue] has "batch": {"size": 100, "wait": "1s", "by_group": true}, and needs "parallel". One
+// of the three fields is enough; an empty "batch" is none.
+//
 // A value may have any form with one meaning, as templates and other programs write it: 16.0 or "16"
 // for a count, "true" or yes for a boolean, and 4711 for a text. A field that is null or empty has its
 // default. An empty schedule or secret is refused, because a variable may be unset: write null, or leave

@@ -63,6 +63,7 @@ type jobJSON struct {
 	Overlap        chronos.Overlap   `json:"overlap,omitempty"`
 	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty"`
 	Parallel       int               `json:"parallel,omitempty"`
+	Batch          batchJSON         `json:"batch,omitzero"`
 	BufferMax      int               `json:"buffer_max,omitempty"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty"`
@@ -138,6 +139,12 @@ type concurrencyJSON struct {
 	RatePerGroup int          `json:"rate_per_group,omitempty"`
 }
 
+type batchJSON struct {
+	Size    int          `json:"size,omitempty"`
+	Wait    durationJSON `json:"wait,omitzero"`
+	ByGroup bool         `json:"by_group,omitempty"`
+}
+
 type retentionJSON struct {
 	Age      durationJSON `json:"age,omitzero"`
 	Count    int          `json:"count,omitempty"`
@@ -167,6 +174,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
 		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup, j.Concurrency.RatePerGroup},
+		Batch:       batchJSON{j.Batch.Size, durationJSON(j.Batch.Wait), j.Batch.ByGroup},
 		Retention:   retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
 		Priority:    j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, PauseGroup: j.PauseGroupOnFailure, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 	}
