@@ -29,7 +29,8 @@ type Kind struct {
 	Backlog int
 	// Waiting divides the backlog by what the executions wait for. WaitingOverlap includes executions in a paused
 	// group or one that waits for its rate, and executions behind one that a pause holds. WaitingInstant counts the
-	// items whose time has passed while their job is paused.
+	// items whose time has passed while their job is paused. The key "batch" counts the items of a [BatchQueue] whose calls
+	// are not due yet; they belong to Booked, and not to Backlog.
 	Waiting map[Waiting]int
 	// Since is when the oldest execution of the backlog was due, to the second. It is zero without a backlog.
 	Since time.Time
@@ -106,6 +107,9 @@ func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
 		Running: int(p.Counts[store.TallyRunning]), Retrying: int(p.Counts[store.TallyRetrying]), Sleeping: int(p.Counts[store.TallySleeping]), Booked: p.Booked(),
 		LastMinutes: activityFrom(sum.Minutes), LastHour: activityFrom(sum.Hour), LastDay: activityFrom(sum.Day), LastWeek: activityFrom(sum.Week),
 	}
+	if p.Filling > 0 {
+		k.Waiting[waitingBatch] = p.Filling
+	}
 	for _, w := range p.Waits {
 		k.Waiting[tallyNames[w.Tally]] = w.Count
 		if k.Since.IsZero() || timeFrom(w.Since).Before(k.Since) {
@@ -116,9 +120,12 @@ func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
 }
 
 // backlogOfKinds returns the executions that wait for something other than capacity or a concurrency key, by
-// kind. After Close, it returns none.
-func (s *Scheduler) backlogOfKinds() (rows []Backlog) {
+// kind. After Close, it returns none. For those two causes, oldest says since when any execution has been due, if a Batch
+// makes that later than its ReadyAt.
+func (s *Scheduler) backlogOfKinds() (rows []Backlog, oldest map[Waiting]int64) {
 	now := s.now().UnixNano()
+	oldest = map[Waiting]int64{}
+	hasDelay := false
 	_ = s.viewStore(func(r *store.Reader) error { // Status never fails, and has the error of a broken store in Err
 		table, err := kinds.ReadSoFar(r)
 		for i := 0; i < len(table) && err == nil; i++ {
@@ -127,12 +134,19 @@ func (s *Scheduler) backlogOfKinds() (rows []Backlog) {
 			for _, w := range p.Waits {
 				if w.Tally != store.TallyRoom && w.Tally != store.TallyKey {
 					rows = append(rows, Backlog{Waiting: tallyNames[w.Tally], Kind: table[i].Name, Count: w.Count, Since: timeFrom(w.Since)})
+					continue
 				}
+				what := tallyNames[w.Tally]
+				oldest[what] = min(cmp.Or(oldest[what], w.Since), w.Since)
+				hasDelay = hasDelay || w.Delay > 0
 			}
 		}
 		return err
 	})
-	return rows
+	if !hasDelay {
+		return rows, nil
+	}
+	return rows, oldest
 }
 
 // JobsOfKind lists the jobs of a kind (Kind.Name), sorted by ID. It begins after the ID after, or with the first job if

@@ -190,10 +190,13 @@ func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, e
 func executionOfRow(row ledger.Row) Execution {
 	x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
 	x.Missing = row.Missing
+	if row.Call != nil {
+		x.Waiting = waitingBatch
+	}
 	if row.AwaitsRate {
 		x.Waiting = WaitingGroupRate
 	}
-	if row.GroupPaused {
+	if row.GroupPaused || (row.Call != nil && row.Call.Paused) {
 		x.Waiting = WaitingPaused
 	}
 	return x

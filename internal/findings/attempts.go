@@ -99,6 +99,9 @@ func (l *look) hasHeldUp(x *execution, since int64) bool {
 // its Timeout allows that.
 func (l *look) checkAttempt(x *execution) {
 	j := x.job
+	if !isFirstOfCall(&j.runningCalls, x) {
+		return
+	}
 	j.running++
 	start := l.finder.starts.of(x.Execution)
 	if !l.hasLasted(start, longWait) {
@@ -125,6 +128,10 @@ func (l *look) checkAttempt(x *execution) {
 		return
 	}
 	text := "an attempt of " + x.owner() + " has run for " + span(l.age(start))
+	sharesCall := x.Call != 0 && x.CallSize > 1
+	if sharesCall {
+		text = "a call of " + plural(int(x.CallSize), "item") + " of job " + j.id + " has run for " + span(l.age(start))
+	}
 	if usual.isKnown {
 		text += " instead of the usual " + span(usual.longest)
 	}
@@ -137,6 +144,13 @@ func (l *look) checkAttempt(x *execution) {
 	} else if !usual.isKnown && timeout == 0 {
 		text += ", and no earlier success or Timeout says that this is normal"
 		repair = "if it needs that long, wait, or set Job.Timeout; if it hangs: chronos cancel " + x.id()
+	}
+	if sharesCall { // canceling one item does not end the call
+		repair = "if it hangs, set Job.Timeout, and restart node " + x.Node + "; the items then run again"
+		if j.hungCalls == nil {
+			j.hungCalls = map[uint64]string{}
+		}
+		j.hungCalls[x.Call] = x.Group
 	}
 	f := &Finding{
 		Code: Hung, Subject: x.subject(), Since: timeOf(start), heldKey: x.Slot,

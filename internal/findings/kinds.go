@@ -53,7 +53,7 @@ func (k *kind) backlogSince() (since int64) {
 
 func (l *look) mayHaveOldBacklog() bool {
 	for _, k := range l.kinds {
-		if since := k.backlogSince(); since != 0 && l.hasLasted(since, nobodyAfter) {
+		if since := cmp.Or(k.ReadySince, k.backlogSince()); since != 0 && l.hasLasted(since, nobodyAfter) {
 			return true
 		}
 	}
@@ -75,7 +75,7 @@ func (l *look) growth(k *kind) float64 {
 
 // endsSoon reports whether the backlog of a kind is gone before a person could act, as after a pause.
 func (l *look) endsSoon(k *kind) bool {
-	return float64(k.Backlog()) < -l.growth(k)*longWait.Seconds()
+	return float64(k.Backlog()+k.Filling) < -l.growth(k)*longWait.Seconds()
 }
 
 // movement says how the work of a kind has moved in some time.

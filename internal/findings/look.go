@@ -140,11 +140,13 @@ type job struct {
 	kind    *kind // never nil; without a name while work is not counted by kind
 	isMuted bool
 
-	isChecked         bool
-	usual             *usualDuration // nil until it is needed
-	running           int            // attempts
-	contendersWaiting int            // executions that have waited long for a slot
-	waits             bool           // due work has waited long for capacity
+	isChecked                 bool
+	usual                     *usualDuration    // nil until it is needed
+	running                   int               // attempts, or calls
+	runningCalls, failedCalls map[uint64]bool   // see isFirstOfCall
+	hungCalls                 map[uint64]string // the group that the finding about each names
+	contendersWaiting         int               // executions that have waited long for a slot
+	waits                     bool              // due work has waited long for capacity
 
 	longRunning, retrying, dropped, owed, leftOut tally
 	expired                                       tally // items

@@ -62,7 +62,7 @@ func (l *look) newestAttempts(k *kind) (recent *store.Activity, from int64) {
 		for _, minute := range slices.Backward(l.periods(k, store.ByMinute, l.now-int64(back), until)) {
 			isRecent := minute.Period > store.ByMinute.Period(l.now)-kinds.RecentMinutes
 			if isRecent || attempts(recent) < enoughAttempts {
-				store.AddActivity(recent, minute)
+				store.AddActivity(recent, perCall(minute))
 				from = minute.Period * int64(store.ByMinute)
 			}
 		}
@@ -90,7 +90,7 @@ func (l *look) earlierAttempts(k *kind, before int64) *store.Activity {
 	earlier := &store.Activity{}
 	for i, period := range periods {
 		if 2*i < len(periods) || attempts(earlier) < enoughAttempts {
-			store.AddActivity(earlier, period)
+			store.AddActivity(earlier, perCall(period))
 		}
 	}
 	if isOld && attempts(earlier) >= enoughAttempts {

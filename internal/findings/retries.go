@@ -43,9 +43,11 @@ func (l *look) checkRetries(x *execution) {
 				j.kind.mutedRetrying++
 			}
 		}
-		if since > j.state.LastSuccess {
+		switch {
+		case !isFirstOfCall(&j.failedCalls, x):
+		case since > j.state.LastSuccess:
 			j.failedSinceSuccess += int(x.Failures)
-		} else if lastFailure > j.state.LastSuccess {
+		case lastFailure > j.state.LastSuccess:
 			j.failedSinceSuccess++
 		}
 	}
@@ -77,7 +79,11 @@ func (l *look) checkOutage(j *job) {
 	var problem string
 	switch {
 	case t.count >= outageExecutions && j.failedSinceSuccess >= outageAttempts:
-		problem = atLeast(l.isCut, plural(j.failedSinceSuccess, "attempt")) + " of job " + j.id + " have failed in a row"
+		unit := "attempt"
+		if len(j.failedCalls) > 0 {
+			unit = "call"
+		}
+		problem = atLeast(l.isCut, plural(j.failedSinceSuccess, unit)) + " of job " + j.id + " have failed in a row"
 	case t.count >= outageAttempts && l.mostAttemptsFail(j):
 		problem = "most attempts of job " + j.id + " fail"
 	case j.failedSinceSuccess > 0 && l.hasOutage(j):

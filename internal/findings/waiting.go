@@ -117,14 +117,19 @@ func (l *look) checkLine(x, first *execution) {
 		l.add(f)
 		return
 	}
-	if x.Awaited != store.Awaited_AWAITED_NONE || !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
+	due := l.callDueTime(x, first.ReadyAt)
+	if x.Awaited != store.Awaited_AWAITED_NONE || !l.isBehind(x, due) || l.isPacedByRate(j, x) {
 		return
+	}
+	group := x.Group
+	if named, hangs := j.hungCalls[x.Call]; hangs { // the finding about the call stands for all the lines behind it
+		group = named
 	}
 	if x.Sleeping {
 		waited += " behind one that sleeps"
 	}
 	l.add(&Finding{
-		Code: GroupBehind, Subject: j.subject(x.Group), Since: timeOf(first.ReadyAt), mayBeIntended: x.Sleeping,
+		Code: GroupBehind, Subject: j.subject(group), Since: timeOf(due), mayBeIntended: x.Sleeping,
 		Text: sentence("%s", waited), Repair: "to see the one ahead: chronos why " + x.id(),
 	})
 }
@@ -157,7 +162,7 @@ func (l *look) isPacedByRate(j *job, x *execution) bool {
 }
 
 func (x *execution) awaitsSlot() bool {
-	return x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Standby > 0
+	return x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_CALL || x.Standby > 0
 }
 
 // checkWaiting applies the rules about an active execution that does not run.
@@ -220,6 +225,11 @@ func (l *look) checkSlotWait(x *execution, since int64) {
 	}
 	missing, err := l.missing.Of(j.id, x.Execution)
 	l.noteRead(err)
+	if missing == "" && j.def.Batch != nil {
+		if x, since = l.callWait(x, since); x == nil {
+			return
+		}
+	}
 	if missing == "" && !l.hasLasted(since, longWait) {
 		return
 	}

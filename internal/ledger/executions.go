@@ -19,6 +19,7 @@ type Row struct {
 	Missing      string           // what no running node has; see package missing
 	GroupPaused  bool             // the execution waits for the end of its group's pause
 	AwaitsRate   bool             // the execution waits because its group has used up its rate
+	Call         *CallWait        // nil unless the execution waits until a call takes it along
 	ReadAt       time.Time        // when the record was read
 }
 
@@ -144,14 +145,14 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	return rows, more, err
 }
 
-// NewRow returns the row of an execution. It looks up Row.Missing, GroupPaused and AwaitsRate, which are not in the
+// NewRow returns the row of an execution. It looks up Row.Missing, GroupPaused, AwaitsRate and Call, which are not in the
 // record.
 func NewRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	return (&Query{}).newRow(missingFinder, job, exec, x, now)
 }
 
-// newRow returns the row of an execution. It looks up Row.Missing, GroupPaused and AwaitsRate unless q.WithoutReasons
-// is set.
+// newRow returns the row of an execution. It looks up Row.Missing, GroupPaused, AwaitsRate and Call unless
+// q.WithoutReasons is set.
 func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	row := Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, ReadAt: now}
 	if q.WithoutReasons {
@@ -163,6 +164,11 @@ func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.
 	}
 	if row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now); err != nil {
 		return row, err
+	}
+	if missingFinder.batchJob == job {
+		if row.Call, err = CallWaitOf(missingFinder.Reader, job, x, now); err != nil {
+			return row, err
+		}
 	}
 	row.AwaitsRate, err = awaitsGroupRate(missingFinder.Reader, job, x, now)
 	return row, err

@@ -14,6 +14,9 @@ type MissingFinder struct {
 	Reader   *store.Reader
 	Sessions map[string]*store.Session // of all nodes; if it is nil, they are read when they are needed
 	blockers map[string]blocker
+	// batchJob is the last job with a Batch that Of has read. Of reads the job of each item that may wait for a call, so
+	// the items of other jobs need no further read.
+	batchJob string
 }
 
 // blocker is the execution for which others of its job wait, or were skipped.
@@ -26,7 +29,7 @@ type blocker struct {
 // the execution waits behind an earlier one of its job, or was skipped because of one, it names what that
 // earlier one needs.
 func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
-	waitsForNode := x.Wait == store.Wait_WAIT_ROOM
+	waitsForNode := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_CALL
 	waitsForTriggerTime := x.Wait == store.Wait_WAIT_TRIGGER
 	isGrouped := x.Group != "" || x.InPlainGroup
 	// The earlier execution of the group needs the same handler and labels as x.
@@ -102,6 +105,9 @@ func (f *MissingFinder) missingForNode(job string, x *store.Execution) (string, 
 	rec, err := f.Reader.Job(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return "", err
+	}
+	if rec.Definition.GetBatch() != nil {
+		f.batchJob = job
 	}
 	if f.Sessions == nil { // read once: a session lists the handlers and labels of a node
 		f.Sessions = map[string]*store.Session{}

@@ -50,8 +50,10 @@ func (p Parts) Add(c Cause, more Part) {
 type Kind struct {
 	Backlog                                   Parts
 	Jobs, Running, Retrying, Sleeping, Booked int
-	// LatenessP99 is of the attempts that have ended in the last latenessMinutes.
+	// LatenessP99 is of the attempts that have ended in the last latenessMinutes. It leaves out Batch.Wait.
 	LatenessP99 time.Duration
+	// Attempts counts those attempts, and Calls the calls of a BatchQueue that they were in.
+	Attempts, Calls int
 }
 
 const latenessMinutes = 15

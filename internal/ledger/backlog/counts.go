@@ -45,7 +45,17 @@ func readKind(r *store.Reader, p kinds.Present, held heldCounts) (Kind, error) {
 	}
 	recent := kinds.NewSeries(store.ByMinute, 1, latenessMinutes, p.Now)
 	err := recent.Add(r, p)
-	k.LatenessP99 = time.Duration(store.Quantile(recent.Steps()[0].Wait, 0.99))
+	if err != nil {
+		return k, err
+	}
+	done := recent.Steps()[0]
+	k.Attempts = int(store.Observations(done.Run))
+	k.Calls = int(done.Calls)
+	var intended int64
+	if done.Calls > 0 {
+		intended, err = p.BatchWait(r)
+	}
+	k.LatenessP99 = max(time.Duration(store.Quantile(done.Wait, 0.99))-time.Duration(intended), 0)
 	return k, err
 }
 
@@ -65,7 +75,7 @@ func (parts Parts) addWait(r *store.Reader, p kinds.Present, w kinds.Wait, held 
 		failure := min(all-paused, held[at].failure)
 		parts.Add(Paused, Part{paused, age})
 		parts.Add(Failure, Part{failure, age})
-		parts.Add(causeOfTally[w.Tally], Part{all - paused - failure, age})
+		parts.Add(causeOfTally[w.Tally], Part{all - paused - failure, max(age-time.Duration(w.Delay), 0)})
 		left -= all
 		return left > 0
 	})

@@ -14,6 +14,11 @@ type Present struct {
 	// Waits divides the backlog by what the executions wait for. Its entry for TallyBooked counts only the
 	// triggers whose time has passed.
 	Waits []Wait
+	// These are 0 unless the jobs of the kind have a Batch. Filling counts the items that are no backlog, because their calls
+	// are not due. ReadySince is when the oldest waiting item was ready, and FullSince since when a full call waits
+	// that all groups share.
+	Filling               int
+	ReadySince, FullSince int64
 
 	passed []passedTriggers // oldest first
 }
@@ -23,6 +28,7 @@ type Wait struct {
 	Tally store.Tally
 	Count int
 	Since int64 // when the oldest was due, to the second
+	Delay int64 // how long after its ReadyAt that was
 }
 
 // passedTriggers counts the triggers of one minute that still wait for their time, although it has passed.
@@ -58,6 +64,9 @@ func ReadPresent(r *store.Reader, kind uint32, now int64) (p Present, err error)
 			p.Waits = append(p.Waits, w)
 		}
 	}
+	if err == nil {
+		err = p.leaveOutFilling(r)
+	}
 	return p, err
 }
 
@@ -88,7 +97,7 @@ func (p Present) Backlog() (n int) {
 	return n
 }
 
-// Booked returns how many executions wait for the time of their first attempt, which is ahead.
+// Booked returns how many executions wait for the time of their first attempt, which is ahead. It includes Filling.
 func (p Present) Booked() int {
 	return int(p.Counts[store.TallyBooked]+p.Counts[store.TallyJitter]+p.Counts.Backlog()) - p.Backlog()
 }
@@ -120,7 +129,7 @@ func (p Present) Growth(r *store.Reader) (float64, error) {
 	window := time.Duration(p.Now - first*int64(store.ByMinute))
 	t, err := p.readTrend(r, first, last)
 	// The stored counts lack the triggers whose time has passed during a pause.
-	passed := p.Backlog() - t.current - p.passedBefore(first)
+	passed := p.Backlog() + p.Filling - t.current - p.passedBefore(first)
 	return float64(passed)/window.Seconds() + t.growth(window), err
 }
 
