@@ -67,7 +67,7 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 			if trace := agent.TraceOf(a); trace != nil {
 				ctx = tracing.WithTrigger(ctx, tracing.Context{Parent: trace.Parent, State: trace.State})
 			}
-			ctx, done := fn(ctx, call)
+			ctx, done := fn(s.withBatchCall(ctx, a), call)
 			if done == nil {
 				return ctx, nil
 			}

@@ -75,6 +75,7 @@ func (s *Scheduler) fillBridge() {
 	b.Reschedule = s.reschedule
 	b.CountLateRuns = s.countLateRuns
 	b.RedriveRisks = s.redriveRisks
+	b.CallsOfItem = s.callsOfItem
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store
 	}

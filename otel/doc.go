@@ -25,6 +25,8 @@
 //   - chronos.handler, chronos.node, chronos.job.id and chronos.job.version
 //   - chronos.execution.id, chronos.execution.due and chronos.execution.origin
 //   - chronos.attempt.number, chronos.attempt.fencing_token, chronos.attempt.status and chronos.attempt.reason
+//   - chronos.call.items, for a call of a BatchQueue. It has one span, whose other attributes and links are those of its
+//     first item
 //   - error.type: an HTTP status, "timeout", "panic" or "_OTHER"
 //   - for a webhook, http.request.method and http.response.status_code; unless the URL is a secret, also
 //     server.address, server.port, and url.full without the query

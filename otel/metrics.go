@@ -3,7 +3,6 @@ package chronosotel
 import (
 	"context"
 	"errors"
-	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -58,7 +57,7 @@ func (i *instruments) measureAttempt(ctx context.Context, c chronos.Call) func(c
 	of := attribute.String("handler", handler)
 	ctx = context.WithoutCancel(ctx)
 	if x := c.Execution; x.Attempt == 1 {
-		i.lateness.Record(ctx, max(time.Since(x.ReadyAt), 0).Seconds(), metric.WithAttributes(of))
+		i.lateness.Record(ctx, metrics.LatenessOf(ctx, x).Seconds(), metric.WithAttributes(of))
 	}
 	return func(a chronos.Attempt) {
 		i.attempts.Add(ctx, 1, metric.WithAttributes(of, attribute.String("status", string(a.Status)), attribute.String("reason", string(a.Reason))))

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/tracing"
 )
 
 // startSpan begins the span of an attempt. It puts the span into the context for the handler, and into the
@@ -38,6 +39,9 @@ func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Cont
 	}
 	if c.Handler == "" {
 		options = append(options, trace.WithAttributes(requestAttributes(c.Method, c.URL)...))
+	}
+	if items := tracing.BatchCallOf(ctx).Items; items > 0 {
+		options = append(options, trace.WithAttributes(attribute.Int("chronos.call.items", items)))
 	}
 	before, known := t.newest.of(x.ID)
 	if known {

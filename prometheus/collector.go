@@ -96,7 +96,7 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 		handler = webhook
 	}
 	if x := call.Execution; x.Attempt == 1 {
-		c.lateness.WithLabelValues(handler).Observe(max(time.Since(x.ReadyAt), 0).Seconds())
+		c.lateness.WithLabelValues(handler).Observe(metrics.LatenessOf(ctx, x).Seconds())
 	}
 	for _, status := range []chronos.Status{chronos.StatusSucceeded, chronos.StatusFailed, chronos.StatusTimedOut} {
 		c.attempts.WithLabelValues(handler, string(status), "") // creates the series at 0, so that its first increase shows

@@ -40,6 +40,8 @@ type Bridge struct {
 	CountLateRuns func(id string, from, to time.Time) (int, error)
 	// RedriveRisks returns what speaks against a plain redrive of an execution.
 	RedriveRisks func(id string) (RedriveRisks, error)
+	// CallsOfItem returns how an execution shares calls with others.
+	CallsOfItem func(id string) (Calls, error)
 
 	jobOfHandler sync.Map
 }

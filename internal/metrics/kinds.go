@@ -60,6 +60,8 @@ func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
 		into.Retrying += k.Retrying
 		into.Sleeping += k.Sleeping
 		into.Booked += k.Booked
+		into.Attempts += k.Attempts
+		into.Calls += k.Calls
 		into.LatenessP99 = max(into.LatenessP99, k.LatenessP99)
 	}
 	for _, name := range slices.Sorted(maps.Keys(failing)) {

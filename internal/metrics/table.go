@@ -1,10 +1,12 @@
 package metrics
 
 import (
+	"context"
 	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/tracing"
 )
 
 // Metric describes a metric, with its name and unit in OpenTelemetry's form.
@@ -35,13 +37,19 @@ const (
 
 // These metrics are measured around each attempt.
 var (
-	Attempts = Metric{"chronos.attempts", "", "Attempts on this node that are over.", []string{"handler", "status", "reason"}}
+	Attempts = Metric{"chronos.attempts", "", "Attempts on this node that are over. A call of a BatchQueue counts as one.", []string{"handler", "status", "reason"}}
 	Duration = Metric{"chronos.attempt.duration", "s", "How long attempts on this node took.", []string{"handler"}}
 	Lateness = Metric{"chronos.attempt.lateness", "s", "From the time at which an execution was due, jitter included, to its first attempt, on this node.", []string{"handler"}}
 
 	DurationBuckets = []float64{.01, .05, .1, .5, 1, 5, 15, 60, 300, 900, 3600, 6 * 3600}
 	LatenessBuckets = []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300}
 )
+
+// LatenessOf returns how late an attempt begins, from the context that Options.Around gets. A call of a BatchQueue is late
+// only beyond its Batch.Wait.
+func LatenessOf(ctx context.Context, x chronos.Execution) time.Duration {
+	return max(time.Since(x.ReadyAt)-tracing.BatchCallOf(ctx).Wait, 0)
+}
 
 // Reading is a metric whose values are read from the state of a scheduler.
 type Reading struct {
@@ -126,8 +134,10 @@ var Readings = []Reading{
 	{Metric{"chronos.kind.running", "", "Executions of the kind that a node has.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Running) })},
 	{Metric{"chronos.kind.retrying", "", "Executions of the kind that wait for the time of a retry.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Retrying) })},
 	{Metric{"chronos.kind.sleeping", "", "Executions of the kind that wait for the end of Sleep.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Sleeping) })},
-	{Metric{"chronos.kind.booked", "", "Executions of the kind whose first attempt is for a later time.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Booked) })},
+	{Metric{"chronos.kind.booked", "", "Executions of the kind whose first attempt is for a later time, or waits for a batch to fill.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Booked) })},
 	{Metric{"chronos.kind.lateness_p99", "s", "99th percentile of how late the attempts of the kind had started that have ended in the last 15 minutes.", kindName}, Gauge, ofCounts(func(k *kindOfWork) float64 { return k.LatenessP99.Seconds() })},
+	{Metric{"chronos.kind.recent_attempts", "", "Attempts of the kind that have ended in the last 15 minutes. Each item of a call has one.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Attempts) })},
+	{Metric{"chronos.kind.recent_calls", "", "Calls of a BatchQueue that have ended in the last 15 minutes.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Calls) })},
 	{Metric{"chronos.kind.jobs", "", "Jobs of the kind.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Jobs) })},
 	{Metric{"chronos.kind.failing_jobs", "", "Jobs of the kind that have unrepaired failures, or no success since their last failure.", kindName}, IntGauge, ofFailing(func(n jobsOfKind) int { return n.jobs })},
 	{Metric{"chronos.kind.failures_in_a_row", "", "The most executions in a row that have failed for good in one job of the kind.", kindName}, IntGauge, ofFailing(func(n jobsOfKind) int { return n.failuresInARow })},
