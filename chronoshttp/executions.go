@@ -147,6 +147,7 @@ func getExecution(c *call) error {
 		return err
 	}
 	out := showExecution(x, true)
+	c.addCalls(&out)
 	if x.Final() && x.Status != chronos.StatusSucceeded {
 		risks, err := bridge.Of(c.sched()).RedriveRisks(x.ID)
 		if err != nil {

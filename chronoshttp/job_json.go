@@ -62,6 +62,9 @@ func showDefinition(j chronos.Job) apijson.Definition {
 			RatePerGroup: c.RatePerGroup,
 		}
 	}
+	if b := j.Batch; b != (chronos.Batch{}) {
+		d.Batch = &apijson.Batch{Size: b.Size, Wait: apijson.Duration(b.Wait), ByGroup: b.ByGroup}
+	}
 	if r := j.Retention; r != (chronos.Retention{}) {
 		d.Retention = &apijson.Retention{Age: apijson.Duration(r.Age), Count: r.Count, Versions: r.Versions}
 	}
@@ -105,6 +108,9 @@ func toJob(d apijson.Definition, id string) (chronos.Job, error) {
 	}
 	if c := d.Concurrency; c != nil {
 		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per), PerGroup: c.PerGroup, RatePerGroup: c.RatePerGroup}
+	}
+	if b := d.Batch; b != nil {
+		j.Batch = chronos.Batch{Size: b.Size, Wait: time.Duration(b.Wait), ByGroup: b.ByGroup}
 	}
 	if r := d.Retention; r != nil {
 		j.Retention = chronos.Retention{Age: time.Duration(r.Age), Count: r.Count, Versions: r.Versions}

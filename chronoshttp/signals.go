@@ -67,10 +67,11 @@ func (c *call) answerSignal(err error) error {
 	return p
 }
 
-// showWithSignal is showExecution for a list, with the name of the signal that the execution waits for.
+// showWithSignal is showExecution for a list, with the name of the signal that the execution waits for, and its call.
 func (c *call) showWithSignal(x chronos.Execution) apijson.Execution {
 	out := showExecution(x, false)
 	out.Signal = c.awaitedSignal(x)
+	c.addPresentCall(&out)
 	return out
 }
 

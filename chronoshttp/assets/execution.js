@@ -121,6 +121,7 @@ const summary = (x) => facts([
   x.count > 1 && ['Covers', [`${x.count_is_floor ? 'at least ' : ''}${plural(x.count, 'due time')} up to `, at(x.range_to)]],
   x.waiting === 'signal' ? ['Timeout of its wait', x.ready_at ? when(x.ready_at) : 'none']
     : x.status === 'pending' && x.ready_at && x.ready_at !== x.at && [x.sleeping ? 'Wakes up' : 'Not before', when(x.ready_at)], x.ended_at && ['Ended', when(x.ended_at)],
+  x.call_at && ['Batch fills until', when(x.call_at)],
   x.progress && ['Progress', [`${count(x.progress.done)}${x.progress.total ? ` of ${count(x.progress.total)}` : ''}, `, at(x.progress.at)]],
   x.max_attempts > 0 && ['Own limit', plural(x.max_attempts, 'attempt')], x.timeout && ['Own timeout', x.timeout],
   x.actor && ['Requested by', x.actor], x.note && ['Note', x.note], x.canceled_by && ['Canceled by', x.canceled_by], x.redriven_by && ['Run again by', x.redriven_by],

@@ -1,7 +1,7 @@
 // The attempts, steps, sleeps and waits of an execution on one time line.
 
 import { at, chip, h, plural, span } from './dom.js';
-import { noAttemptText, statusChip, stepErrorText } from './status.js';
+import { callText, noAttemptText, statusChip, stepErrorText } from './status.js';
 
 const entry = (kind, time, ...what) => h('li', { class: kind }, time ? at(time) : h('span'), h('div', { class: 'result' }, what));
 const scrolling = (name, text) => text && h('pre', { tabindex: 0, role: 'region', 'aria-label': name }, text);
@@ -23,13 +23,15 @@ function stepEntry(x, s) {
 }
 
 const onNode = (a) => a.node && h('span', { class: 'faint' }, ` on ${a.node}`);
+const inCall = (a) => a.call_size > 0 && h('span', { class: 'faint' }, `, ${callText(a)}`);
 
 const attemptEntry = (a) => entry(a.status, a.ended,
-  h('div', null, `Attempt ${a.number} `, statusChip(a), a.http_status > 0 && ` HTTP ${a.http_status}`, a.stuck && ' stuck', a.started && a.ended && h('span', { class: 'faint' }, ` after ${between(a.started, a.ended)}`), onNode(a)),
+  h('div', null, `Attempt ${a.number} `, statusChip(a), a.http_status > 0 && ` HTTP ${a.http_status}`, a.stuck && ' stuck', a.started && a.ended && h('span', { class: 'faint' }, ` after ${between(a.started, a.ended)}`), onNode(a), inCall(a)),
   a.error && h('div', { class: 'wrong' }, a.error), scrolling(`Stack of attempt ${a.number}`, a.stack), scrolling(`Log of attempt ${a.number}`, a.log));
 
 // lastEntry is for what no attempt tells: the next attempt, or an end without one.
 function lastEntry(x) {
+  if (x.call_at) return entry('ahead', x.call_at, h('div', null, 'Its call is due, unless the batch is full before'));
   if (x.waiting === 'signal' && x.ready_at) return entry('ahead', x.ready_at, h('div', null, 'The wait times out, unless the signal comes'));
   if (x.status === 'pending') return x.attempts.length > 0 && x.ready_at && entry('ahead', x.ready_at, h('div', null, x.sleeping ? 'It wakes up' : 'The next attempt may start'));
   return x.final && x.attempts.at(-1)?.status !== x.status && entry(x.status, x.ended_at, h('div', null, 'It has ended ', statusChip(x)));
@@ -37,7 +39,7 @@ function lastEntry(x) {
 
 // story goes by the order of the attempts, and uses the times only to place the steps: several entries may have the same time.
 export function story(x) {
-  const attempts = x.status === 'running' ? [...x.attempts, { number: x.attempt, node: x.node, status: 'running' }] : x.attempts;
+  const attempts = x.status === 'running' ? [...x.attempts, { number: x.attempt, node: x.node, status: 'running', call_size: x.call_size }] : x.attempts;
   const steps = [...x.steps ?? []];
   function takeSteps(fits) {
     const next = steps.findIndex((s) => !fits(Date.parse(s.at)));

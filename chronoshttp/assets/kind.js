@@ -70,12 +70,12 @@ const listHead = (title, link) => h('div', { class: 'listhead' }, h('div', null,
 
 function stateOf(kind) {
   const earlier = medianOf(kind.last_week);
-  const causes = Object.entries(kind.waiting).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a).map(([what, n]) => h('div', null, `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`));
+  const causes = Object.entries(kind.waiting).filter(([what, n]) => n > 0 && what !== 'batch').sort(([, a], [, b]) => b - a).map(([what, n]) => h('div', null, `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`));
   return [
     tile('Backlog', count(kind.backlog), causes),
     tile('Oldest', kind.backlog ? span(ageOf(kind)) : '–', kind.backlog > 0 && trendOf(kind).text),
     tile('Running', count(kind.running), kind.retrying > 0 && `${plural(kind.retrying, 'waits', 'wait')} for a retry`),
-    tile('Booked for later', count(kind.booked), kind.sleeping > 0 && plural(kind.sleeping, 'sleeps', 'sleep')),
+    tile('Booked for later', count(kind.booked), [kind.waiting.batch > 0 && h('div', null, `${plural(kind.waiting.batch, 'waits', 'wait')} for a batch to fill`), kind.sleeping > 0 && plural(kind.sleeping, 'sleeps', 'sleep')]),
     tile('Takes, median', takes(kind) ?? '–', earlier && `${earlier} last week`),
   ];
 }

@@ -6,7 +6,7 @@ import { inRowText, unrepairedText } from './failure_counts.js';
 
 const words = (name) => name.replaceAll('_', ' ');
 
-const waits = { room: 'waiting for a free node', overlap: 'waiting for its turn', key: 'waiting for a slot or its rate', group_rate: 'waiting for the rate of its group', paused: 'held by the pause' };
+const waits = { room: 'waiting for a free node', overlap: 'waiting for its turn', key: 'waiting for a slot or its rate', group_rate: 'waiting for the rate of its group', paused: 'held by the pause', batch: 'waiting for its call' };
 
 // waitNames say what a backlog waits for.
 export const waitNames = { room: 'a free node', overlap: 'a turn', key: 'a slot or its rate', paused: 'the end of a pause', instant: 'the end of a job’s pause' };
@@ -29,8 +29,10 @@ const shortened = (name) => name.replace(/^(.{32}).{2,}$/su, '$1…');
 
 function pendingText(x) {
   const retry = x.stage === 'retrying';
-  if (x.waiting === 'room' && x.missing) return retry ? 'retry waiting' : 'waiting';
-  if (waits[x.waiting]) return `${retry ? 'retry ' : ''}${waits[x.waiting]}`;
+  const waiting = x.call_waiting || x.waiting; // an item waits for whatever holds up its call
+  if ((waiting === 'room' || waiting === 'batch') && x.missing) return retry ? 'retry waiting' : 'waiting';
+  if (x.call_at) return `${retry ? 'retry ' : ''}waiting for its batch to fill`;
+  if (waits[waiting]) return `${retry ? 'retry ' : ''}${waits[waiting]}`;
   if (Date.parse(x.ready_at) < now() - 2000) return `${retry ? 'retry ' : ''}due, but not started`; // a pause holds it, or no node runs
   if (x.waiting === 'signal') return x.signal ? `waiting for the signal “${shortened(x.signal)}”` : 'waiting for a signal';
   if (x.waiting === 'children') return 'waiting for its children';
@@ -47,6 +49,12 @@ export function statusText(x) {
   const text = x.status === 'pending' ? pendingText(x) : words(x.status) + (x.reason ? ` (${words(x.reason)})` : '');
   if (x.dismissed) return `${text}, dismissed`;
   return x.missing ? `${text}: ${lack(x.missing)}` : text;
+}
+
+// callText says how an attempt shares its call. It is empty if its job has no batch.
+export function callText(a) {
+  if (!a.call_size) return '';
+  return `in a call of ${plural(a.call_size, 'item')}${a.spared ? '; the call was halved, so this failure did not count' : ''}`;
 }
 
 export const statusChip = (x) => chip(x.stage === 'retrying' ? 'retrying' : x.status, statusText(x));

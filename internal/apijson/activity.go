@@ -37,14 +37,14 @@ type Kind struct {
 	Name     string                  `json:"name" doc:"the name of a handler, or webhook:HOST; just webhook: for secret URLs; * for the kinds beyond the limit"`
 	Jobs     int                     `json:"jobs" doc:"how many jobs it has"`
 	Backlog  int                     `json:"backlog" doc:"executions that are due and have not started, whatever they wait for"`
-	Waiting  map[chronos.Waiting]int `json:"waiting" doc:"the backlog by what it waits for: room, key, overlap, paused or instant"`
+	Waiting  map[chronos.Waiting]int `json:"waiting" doc:"the backlog by what it waits for: room, key, overlap, paused or instant; batch counts the items whose calls still fill, which are booked and no backlog"`
 	Since    time.Time               `json:"since,omitzero" doc:"since when the oldest of the backlog is due"`
 	Growth   float64                 `json:"growth" doc:"of the backlog over the last minutes, in executions a second; negative if it shrinks"`
 	DoneAt   time.Time               `json:"done_at,omitzero" doc:"when the backlog ends at that pace; absent unless it shrinks"`
 	Running  int                     `json:"running" doc:"executions that a node runs"`
 	Retrying int                     `json:"retrying" doc:"executions that wait for the time of a retry"`
 	Sleeping int                     `json:"sleeping" doc:"executions whose handlers sleep, or wait for a signal or their children"`
-	Booked   int                     `json:"booked" doc:"triggers for a later time"`
+	Booked   int                     `json:"booked" doc:"triggers for a later time, and items whose calls still fill"`
 
 	LastMinutes Activity `json:"last_minutes" doc:"what has happened in the present minute and the four before it"`
 	LastHour    Activity `json:"last_hour" doc:"in the last hour"`

@@ -25,6 +25,7 @@ type Definition struct {
 	Overlap        chronos.Overlap   `json:"overlap,omitempty" doc:"what to do when the job is due while it still runs; default skip, but the late runs of misfire all wait for their turn"`
 	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty" doc:"the same for triggers; by default, one with a payload, a group or a time waits, and for others overlap applies"`
 	Parallel       int               `json:"parallel,omitempty" doc:"how many attempts run at once on each node; with it, triggers without a group run side by side, and none is skipped; default: the overlap policy applies"`
+	Batch          *Batch            `json:"batch,omitempty" doc:"lets items share calls of a handler from BatchQueue; needs parallel, which then counts calls, as concurrency does; default, also if it is empty: one item in each call"`
 	BufferMax      int               `json:"buffer_max,omitempty" doc:"how many executions may wait for their turn; default and maximum 1000"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"which due times to run late that were missed while no scheduler ran; default latest"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"how many due times misfire all runs late; default 100"`
@@ -102,6 +103,13 @@ type Concurrency struct {
 	Per          Duration `json:"per,omitzero" doc:"the period for rate and rate_per_group; default 1m"`
 	PerGroup     int      `json:"per_group,omitempty" doc:"how many triggers of one group run at once; default 1, or no limit with allow_all; needs no key"`
 	RatePerGroup int      `json:"rate_per_group,omitempty" doc:"how many attempts of one group may start within any per; default: no limit; needs no key"`
+}
+
+// Batch says how many items a handler gets in one call.
+type Batch struct {
+	Size    int      `json:"size,omitempty" doc:"the most items in one call; default 100, at most 1000"`
+	Wait    Duration `json:"wait,omitzero" doc:"how long an item waits for others if fewer than size are ready; default 1s"`
+	ByGroup bool     `json:"by_group,omitempty" doc:"a call has the items of one group; size and wait then apply to each group"`
 }
 
 // Retention says how long a job's history is kept.

@@ -6,6 +6,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
+// WaitingBatch is what an item of a BatchQueue waits for until a call takes it along. Package chronos has no name for it.
+const WaitingBatch chronos.Waiting = "batch"
+
 // Execution is one row of the ledger.
 type Execution struct {
 	ID              string          `json:"id" doc:"the same on every node and in every attempt"`
@@ -21,6 +24,9 @@ type Execution struct {
 	Waiting         chronos.Waiting `json:"waiting,omitempty" doc:"what a pending one waits for"`
 	Sleeping        bool            `json:"sleeping,omitempty" doc:"its handler sleeps until ready_at, or waits at most until then for a signal or its children; a retry does not end that"`
 	Signal          string          `json:"signal,omitempty" doc:"the name of the signal that it waits for; in the lists of executions and groups, in events, and when a single execution is read"`
+	CallSize        int             `json:"call_size,omitempty" doc:"how many items the call has in which it runs, if its job has a batch; in the lists of executions and groups, in events, and when a single execution is read"`
+	CallAt          time.Time       `json:"call_at,omitzero" doc:"with waiting batch: until when its call fills at most; absent once the call is due; where call_size is"`
+	CallWaiting     chronos.Waiting `json:"call_waiting,omitempty" doc:"with waiting batch: what its call waits for once it is due, room or key; where call_size is"`
 	Missing         string          `json:"missing,omitempty" doc:"the handler or label that it, or the one before it, waits for and no running node has"`
 	Attempt         int             `json:"attempt" doc:"number of the current or newest attempt; 0: nothing was called"`
 	FencingToken    uint64          `json:"fencing_token" doc:"of the newest attempt"`
@@ -92,6 +98,8 @@ type Attempt struct {
 	Error        string         `json:"error,omitempty" doc:"what the handler said"`
 	HTTPStatus   int            `json:"http_status,omitempty" doc:"what the webhook's receiver answered"`
 	Stuck        bool           `json:"stuck,omitempty" doc:"the handler ignored its context and was given up"`
+	CallSize     int            `json:"call_size,omitempty" doc:"how many items its call had, if its job has a batch; lists may leave it out"`
+	Spared       bool           `json:"spared,omitempty" doc:"its call has failed and was halved, so it does not count toward max_attempts; lists may leave it out"`
 	Log          string         `json:"log,omitempty" doc:"what its handler has logged (chronos.NewLogHandler); not in lists"`
 	Stack        string         `json:"stack,omitempty" doc:"of a panic; not in lists"`
 }
