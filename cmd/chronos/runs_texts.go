@@ -60,8 +60,8 @@ func reasonOf(x run) string {
 		return strings.TrimSuffix(dismissal+": "+reasonOf(x), ": ")
 	case x.Status == "pending":
 		return pendingText(x)
-	case x.Status == "running" && x.Attempt > 1:
-		return fmt.Sprintf("attempt %d", x.Attempt)
+	case x.Status == "running" && (x.Attempt > 1 || x.CallSize > 0):
+		return fmt.Sprintf("attempt %d%s", x.Attempt, inCallText(x.CallSize))
 	case x.Status == "interrupted":
 		return "starts again with the program"
 	case x.Status == "lost" && (x.Reason == "" || x.Reason == "shutdown"):
@@ -95,9 +95,12 @@ func reasonOf(x run) string {
 
 // pendingText says what a pending run waits for.
 func pendingText(x run) string {
+	x = x.withWaitOfCall()
 	switch {
 	case x.Missing != "":
 		return "no node has " + x.Missing
+	case x.isFilling():
+		return "waits for " + fillingText(x)
 	case x.Sleeping, x.isInWait():
 		return sleepText(x)
 	case x.Waiting == "instant" && x.Error != "":
@@ -125,7 +128,7 @@ var shortReasons = map[chronos.Reason]string{
 
 var waitsFor = map[chronos.Waiting]string{
 	"room": "capacity", "overlap": "an earlier run", "paused": "the end of the pause", "key": "a slot of its concurrency key",
-	"group_rate": "the rate of its group",
+	"group_rate": "the rate of its group", apijson.WaitingBatch: "its call",
 }
 
 // subjectOf names a run in a sentence. A trigger is known by the time that it is for, and by its group.

@@ -29,6 +29,9 @@ func (l line) hasFailed() bool { return l.Blocker != nil && l.Blocker.Final }
 // isHeld reports whether the line waits for the end of a pause, and not for a run.
 func (l line) isHeld() bool { return l.Paused && !l.hasFailed() }
 
+// isFilling reports whether the line waits for a batch to fill, which may take days.
+func (l line) isFilling() bool { return l.Blocker != nil && l.blocker().isFilling() }
+
 // isPoisoned reports whether the line waits for a run that fails.
 func (l line) isPoisoned() bool {
 	isRetrying := l.Blocker != nil && l.Blocker.Error != "" && !l.Blocker.Sleeping
@@ -120,6 +123,10 @@ func (l line) blockerCell() cell {
 		return cell{"a redrive: " + errorText(*x), l.finding.tone()}
 	case l.isPoisoned():
 		return cell{"a retry: " + errorText(*x), l.finding.tone()}
+	case l.isFilling():
+		return cell{text: fillingText(*x)}
+	case x.Status == "running" && x.CallSize > 0:
+		return cell{text: "a call of " + plural(x.CallSize, "item") + " on node " + x.Node}
 	case x.Status == "running":
 		return cell{text: "a run on node " + x.Node}
 	default:

@@ -55,7 +55,7 @@ func (w *work) trueCounts(stored apijson.Counts) apijson.Counts {
 	var backlog, succeeded, failed, other int
 	for _, k := range w.kinds {
 		day := activity(k.LastDay)
-		backlog += k.Backlog
+		backlog += k.Backlog + k.Waiting[apijson.WaitingBatch]
 		succeeded += day.Ended["succeeded"]
 		failed += day.failed()
 		other += day.endedAs("canceled", "terminated") + day.endedAs(neverRunStatuses...)
@@ -100,9 +100,10 @@ func (w *work) runsText(n apijson.Counts, programStopped bool) string {
 // addLines adds the lines of the summary about the backlog, and about runs whose time is ahead.
 func (w *work) addLines(add func(title, format string, args ...any)) {
 	var all kind
-	var notShrinking int
+	var notShrinking, filling int
 	for _, k := range w.kinds {
-		all.Booked += k.Booked
+		filling += k.Waiting[apijson.WaitingBatch]
+		all.Booked += k.Booked - k.Waiting[apijson.WaitingBatch]
 		all.Sleeping += k.Sleeping
 		if k.Backlog == 0 {
 			continue
@@ -128,6 +129,9 @@ func (w *work) addLines(add func(title, format string, args ...any)) {
 	}
 	if all.Booked+all.Sleeping > 0 {
 		add("Later", "%d booked, %d asleep", all.Booked, all.Sleeping)
+	}
+	if filling > 0 {
+		add("Batches", "%s waiting for a batch to fill", runsAre(filling))
 	}
 	if w.noKinds != "" {
 		add("Handlers", "%s", w.noKinds)

@@ -15,7 +15,7 @@ const queueAgeMax = 5 * time.Minute
 func (l line) isOld() bool { return time.Since(l.Since) >= queueAgeMax }
 
 // isStuck reports whether the line needs attention. A retry or two in a group are normal work.
-func (l line) isStuck() bool { return l.hasFailed() || (l.isOld() && !l.isHeld()) }
+func (l line) isStuck() bool { return l.hasFailed() || (l.isOld() && !l.isHeld() && !l.isFilling()) }
 
 // aboutLinesOfJob adds the findings of "chronos why" about the lines of the job.
 func (e *explanation) aboutLinesOfJob(ctx context.Context, a *api) error {

@@ -95,7 +95,7 @@ func (a *api) typicalUnfinished(ctx context.Context, scope url.Values) ([]run, e
 	seen := map[string]bool{}
 	for _, x := range pending {
 		waitsForItsTime := x.Waiting == "instant" && x.Attempt == 0 && !x.At.IsZero()
-		state := fmt.Sprint(x.Waiting, x.Missing, x.Attempt > 0, x.Sleeping)
+		state := fmt.Sprint(x.withWaitOfCall().Waiting, x.Missing, x.Attempt > 0, x.Sleeping)
 		if !seen[state] && !waitsForItsTime {
 			seen[state] = true
 			out = append(out, x)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // explainRun returns the findings about a single run, such as one customer's among thousands that sleep.
@@ -75,6 +77,7 @@ func (e *explanation) aboutRun(ctx context.Context, a *api, x run) error {
 	}
 	last := &e.findings[len(e.findings)-1]
 	last.Execution = x.ID
+	last.Text += endedCallsText(x)
 	last.setTimeline(x)
 	return nil
 }
@@ -95,6 +98,7 @@ func (e *explanation) aboutUnfinished(ctx context.Context, a *api, x run) error 
 	if x.isInWait() && x.Missing == "" {
 		return e.aboutWait(ctx, a, subject, x)
 	}
+	x = x.withWaitOfCall()
 	parallel := e.job.Definition.Parallel
 	inParallel := parallel > 0 && x.Waiting == "overlap" && x.Origin == "trigger" && x.Group == ""
 	retryAdvice := noAdvice
@@ -106,6 +110,7 @@ func (e *explanation) aboutUnfinished(ctx context.Context, a *api, x run) error 
 		e.addFinding("interrupted", noAdvice, "%s was interrupted in attempt %d. It starts again with the program.", subject, x.Attempt)
 	case x.Status == "running":
 		text := subject + " has been running for at most " + runningAtMost(x)
+		text += inCallText(x.CallSize)
 		if x.Attempt > 1 {
 			text += fmt.Sprintf(", in attempt %d", x.Attempt)
 		}
@@ -113,12 +118,14 @@ func (e *explanation) aboutUnfinished(ctx context.Context, a *api, x run) error 
 	case x.Missing != "": // what the run needs, such as `handler "report"`
 		e.addBlocker("nobody", "start a program that has it", "%s waits: no running node has %s.", subject, x.Missing)
 	case x.Waiting == "room" && !e.programStopped && parallel > 0:
-		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity. Each node runs at most %s of the job at once.", subject, plural(parallel, "attempt"))
+		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity. Each node runs at most %s of the job at once.", subject, plural(parallel, e.job.limitedUnit()))
 	case x.Waiting == "room" && !e.programStopped: // "room" is the API's word for free capacity
 		e.addBlocker("capacity", "wait, or raise Options.Concurrency, or Options.PayloadMemory for large payloads", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
 			"%s waits for others with the concurrency key %q.", subject, valueOf(e.job.Definition.Concurrency).Key)
+	case x.Waiting == apijson.WaitingBatch:
+		e.aboutCallWait(subject, x)
 	case x.Waiting == "group_rate":
 		e.addBlocker("group-rate", "wait, or raise Concurrency.RatePerGroup", "%s waits: that group has used up its rate.", subject)
 	case x.Waiting == "paused" && x.Group != "" && !e.job.State.Paused:
