@@ -99,6 +99,7 @@ func (k *checker) checkJobs() {
 		k.checkLedger(id, j)
 		k.checkStarts(id, j)
 		k.checkRows(id, j)
+		k.checkItems(id, j)
 	}
 	slices.SortFunc(k.violations, func(a, b violation) int { return strings.Compare(a.Job+a.Text, b.Job+b.Text) })
 }
@@ -250,6 +251,9 @@ func (k *checker) checkRows(id string, j *jobDump) {
 func (k *checker) planOf(j *jobDump, version uint64) *plan {
 	if version == 0 || version > uint64(len(j.Versions)) {
 		return nil
+	}
+	if j.IsBatch {
+		return batchPlan
 	}
 	put := k.calls[j.Versions[version-1].Actor]
 	if put == nil {

@@ -38,6 +38,7 @@ type childConfig struct {
 	HoldBack bool // every flush holds records back, as under load
 	Fill     int  // size of the descriptions of edited jobs, to grow the log
 
+	Batch  bool // define a BatchQueue; in modeWork, also enqueue its items
 	Sticks bool // the state machine waits for ever, once the file stickFile(Dir) exists
 	Items  int  // how many modeShortages enqueues
 
@@ -98,6 +99,7 @@ type child struct {
 	rng       *rand.Rand
 	calls     int
 	trap      trap.Trap
+	batch     *chronos.TypedJob[string] // nil without cfg.Batch
 }
 
 func (c *child) random(n int) int {
@@ -156,6 +158,7 @@ func (c *child) run() int {
 	if err := s.Handle("work", c.handle); err != nil {
 		return fail("handle", err)
 	}
+	c.defineBatch()
 	if err := c.dump(c.cfg.Dump); err != nil {
 		return fail("dump", err)
 	}

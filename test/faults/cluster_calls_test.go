@@ -18,7 +18,9 @@ type callers struct {
 	plans   []*plan
 	calls   atomic.Int64
 	wg      sync.WaitGroup
-	end     context.CancelFunc
+
+	untilStop context.Context
+	end       context.CancelFunc
 }
 
 func newCallers(c *cluster, plans []*plan) *callers {
@@ -42,7 +44,7 @@ func (w *callers) putAll() {
 // start triggers jobs and edits some, until stop.
 func (w *callers) start() {
 	ctx, cancel := context.WithCancel(context.Background())
-	w.end = cancel
+	w.untilStop, w.end = ctx, cancel
 	w.c.t.Cleanup(func() { // after a failure; the processes end after it
 		for _, m := range w.c.members {
 			m.end()

@@ -64,7 +64,7 @@ func (k *checker) longestGap(j *jobDump, r rowDump) time.Duration {
 		return 0
 	}
 	waitingSince := max(r.Due, r.Created)
-	if p := k.planOf(j, r.Version); p != nil && p.exclusive() { // it had to wait for earlier executions
+	if p := k.planOf(j, r.Version); p != nil && (p.exclusive() || j.IsBatch) { // it had to wait for earlier executions
 		// A trigger has the time of its call, and takes its place when the call gets through to the leader.
 		placedBy := max(r.Created, k.ackedAt[r.ID])
 		for _, other := range j.Rows {

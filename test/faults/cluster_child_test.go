@@ -96,6 +96,7 @@ func (c *child) runNode() int {
 	if err := errors.Join(c.scheduler.Handle("work", c.handle), c.scheduler.Handle("quiet", quiet)); err != nil {
 		return fail("handle", err)
 	}
+	c.defineBatch()
 	c.journal.write(event{Kind: "open"})
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -90,6 +90,11 @@ func (c *child) carryOut(o order, a *answer) error {
 		a.Version = job.Version
 		return err
 	case opTrigger:
+		if o.Job == batchPlan.Job {
+			x, err := c.enqueueItem(ctx, o.Seq)
+			a.Exec = x.ID
+			return err
+		}
 		x, err := c.scheduler.Trigger(ctx, o.Job, chronos.TriggerRequest{Key: o.Seq})
 		a.Exec = x.ID
 		return err

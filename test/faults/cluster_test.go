@@ -278,17 +278,23 @@ func (c *cluster) stop() {
 }
 
 // TestCluster: three nodes of which one is killed all the time. Every instant
-// has one row, each execution runs as its job says, no acknowledged call is
-// lost, nothing is stuck, and all nodes say the same in the end.
+// has one row, each execution runs as its job says, no acknowledged call or
+// item of a BatchQueue is lost, nothing is stuck, and all nodes say the same
+// in the end.
 func TestCluster(t *testing.T) {
 	if *clusterKills == 0 {
 		t.Skip("make cluster-ci runs it")
 	}
 	t.Parallel()
-	c := newCluster(t, uint64(max(200, *clusterJobs)))
+	c := prepare(t, uint64(max(200, *clusterJobs)))
+	for _, m := range c.members {
+		m.cfg.Batch = true
+	}
+	c.openAll()
 	w := newCallers(c, clusterPlans(*clusterJobs))
 	w.putAll()
 	w.start()
+	w.enqueueItems()
 	n := &nemesis{c: c, rng: random(t)}
 	for range *clusterKills {
 		n.round(*clusterPeriod)
@@ -300,5 +306,6 @@ func TestCluster(t *testing.T) {
 	t.Log(failoversOf(k))
 	c.checkTakeovers(k)
 	clusterControl(t, k)
+	batchControl(t, k)
 	c.stop()
 }

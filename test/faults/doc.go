@@ -15,6 +15,8 @@
 // and ends are in the order in which they were written: that order is the clock
 // by which two attempts were or were not live at once.
 //
+// In TestKill and TestCluster, one of the jobs is a BatchQueue, all of whose items must succeed.
+//
 // # What is tested, and how much of it
 //
 //	TestKill      -cycles 5      kill -9 at random moments, also while New runs

@@ -22,6 +22,7 @@ type dump struct {
 // jobDump is one job, with what it was and what it ran.
 type jobDump struct {
 	Exists            bool
+	IsBatch           bool
 	Version           uint64
 	Payload           string
 	Paused            bool
@@ -141,6 +142,7 @@ func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	switch {
 	case err == nil:
 		out.Exists, out.Version, out.Payload = true, j.Version, string(j.Payload)
+		out.IsBatch = j.Batch.Size > 0
 		out.Paused, out.PausedBy = j.State.Paused, j.State.PausedBy
 		out.PausedAt, out.NextDue = nanos(j.State.PausedAt), nanos(j.State.NextDue)
 	case !errors.Is(err, chronos.ErrNotFound):

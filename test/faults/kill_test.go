@@ -44,17 +44,20 @@ func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand) {
 	}
 }
 
-// TestKill: no acknowledged write is lost, the ledger is complete, nothing
-// runs twice that must not, and nothing is stuck, whenever the process dies.
+// TestKill: no acknowledged write or item of a BatchQueue is lost, the ledger
+// is complete, nothing runs twice that must not, and nothing is stuck, whenever
+// the process dies.
 func TestKill(t *testing.T) {
 	t.Parallel()
 	rng := random(t)
 	cfg := configIn(scratch(t), rng)
+	cfg.Batch = true
 	for range *cycles {
 		killOnce(t, cfg, rng)
 		capFailedStarts(t, cfg)
 	}
 	finish(t, cfg)
+	batchControl(t, audit(t, cfg, true))
 	checkNotRebuilt(t, cfg)
 }
 

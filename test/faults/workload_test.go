@@ -42,12 +42,15 @@ const editedJobs = 4
 
 // startWorkers starts the goroutines that keep the scheduler busy until ctx ends. Several edit one
 // job each, one creates one-time jobs, and one creates a constant set of jobs and keeps triggering
-// them.
+// them. Another enqueues the items of the BatchQueue, if there is one.
 func (c *child) startWorkers(ctx context.Context, wg *sync.WaitGroup) {
 	for i := range editedJobs {
 		wg.Go(func() { c.edit(ctx, fmt.Sprintf("edit/%d", i)) })
 	}
 	wg.Go(func() { c.oneShots(ctx) })
+	if c.cfg.Batch {
+		wg.Go(func() { c.enqueueItems(ctx) })
+	}
 	wg.Go(func() {
 		c.putFixed(ctx)
 		c.triggers(ctx)
