@@ -277,10 +277,12 @@ HOURS ?= 0
 
 SIM = $(GO) test -C system/sim . -count=1 -timeout 24h -v -seed $(SEED)
 
-.PHONY: sim sim-mutants sim-mutants-quick
+.PHONY: sim sim-batches sim-mutants sim-mutants-quick
 
 sim:
-	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
+	$(SIM) -run 'TestSim$$' -batches -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
+sim-batches: # with only the BatchQueues
+	$(SIM) -run 'TestBatches$$' -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
 
 sim-mutants: # the simulation must catch each planted mistake
 	$(SIM) -run 'TestMutants$$' -mutants 20

@@ -73,6 +73,7 @@ func (w *world) restoreBackup() *restoredRun {
 	restored := &restoredRun{w: newWorld(w.seed, shortProfile, w.dir), backup: w.backup, repeatedTriggers: map[string]string{}}
 	restored.w.log.out, restored.w.verbose, restored.w.dirCount, restored.w.puts = w.log.out, w.verbose, w.dirCount, w.puts
 	restored.w.log.calls = w.log.calls // the checker finds job definitions through the original calls
+	restored.w.batchJobs = w.batchJobs
 	restored.w.addFirstMembers(1)
 	restored.w.clustered, restored.w.awaitsRestore = false, true
 	restored.w.start("a")
@@ -90,10 +91,11 @@ func (w *world) restoreBackup() *restoredRun {
 		return restored
 	}
 	restored.w.upProcs()[0].defineWorkflows()
+	restored.w.upProcs()[0].defineBatchJobs()
 	restored.repeatTriggers(s)
 	time.Sleep(shortProfile.Length)
 	restored.w.redriveLostItems(s)
-	if restored.w.drainWorkflows() && restored.w.drainGroups() && restored.w.pauseAll() && restored.w.awaitFinished() {
+	if restored.w.drainWorkflows() && restored.w.drainGroups() && restored.w.drainBatches() && restored.w.pauseAll() && restored.w.awaitFinished() {
 		restored.dumps = restored.w.dumpAll()
 	}
 	restored.w.closeAll()

@@ -77,6 +77,7 @@ func check(w *world, d *dumps, v *restoredRun) {
 	}
 	k.checkGroups()
 	k.checkWorkflows()
+	k.checkBatches()
 	k.checkSlots()
 	k.checkRates()
 	k.checkSame()

@@ -217,14 +217,20 @@ func boolCompare(a, b bool) int {
 	return 1
 }
 
-// checkRates checks each concurrency key's rate limit: at most Rate attempts may start within Per.
-// The limit applies when an attempt is assigned, and its handler may start up to a lease later, or when
-// a hung disk answers again. So Rate+1 consecutive starts must span at least Per minus that delay.
-func (k *checker) checkRates() {
-	delay := k.w.profile.Lease
-	if k.w.clustered { // only there do disks hang
-		delay = max(delay, k.w.longestHang())
+// longestStartDelay returns how long after its assignment an attempt may start: a lease later, or when a hung disk
+// answers again.
+func (w *world) longestStartDelay() time.Duration {
+	if w.clustered { // only there do disks hang
+		return max(w.profile.Lease, w.longestHang())
 	}
+	return w.profile.Lease
+}
+
+// checkRates checks each concurrency key's rate limit: at most Rate attempts may start within Per.
+// The limit applies when an attempt is assigned, and its handler may start later. So Rate+1
+// consecutive starts must span at least Per minus that delay.
+func (k *checker) checkRates() {
+	delay := k.w.longestStartDelay()
 	starts, plans := map[string][]*attempt{}, map[string]*plan{}
 	for id, dump := range k.jobs {
 		for _, a := range k.attempts[id] {

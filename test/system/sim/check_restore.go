@@ -40,6 +40,7 @@ func (k *checker) checkRestored(run *restoredRun) {
 	}
 	restored.checkRestoredStarts(run, k)
 	restored.checkRestoredItems(run, k)
+	restored.checkRestoredBatches(run, k)
 	// A trigger that was repeated with the same idempotency key must return the same execution.
 	for _, c := range k.log.calls {
 		if repeatedExec := run.repeatedTriggers[c.id]; repeatedExec != "" && repeatedExec != c.exec {

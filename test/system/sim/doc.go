@@ -19,6 +19,9 @@
 // groups and children of their own. Some are canceled and redriven meanwhile. In the end, and after the restore, none
 // may still wait.
 //
+// Two are BatchQueues (batches.go), one of them with ByGroup. Their items fail alone, fail together, are poisonous, and are
+// canceled. TestBatches has only these jobs, and TestSim has them with -batches, as in "make sim".
+//
 // What cannot be simulated in one process: a stopped process (a node that is cut
 // off for longer than its lease runs on meanwhile; test/faults stops real
 // ones), a step of one node's clock (all share the bubble's; the lease's view of

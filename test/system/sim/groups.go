@@ -238,7 +238,11 @@ func (l *log) beginItem(a itemAttempt) {
 
 // redriveLostItems runs the items again that were unfinished in the backup that s has restored.
 func (w *world) redriveLostItems(s *chronos.Scheduler) {
-	for _, job := range groupJobs {
+	jobs := slices.Clone(groupJobs)
+	for _, job := range w.batchJobs {
+		jobs = append(jobs, job.ID)
+	}
+	for _, job := range jobs {
 		n, err := s.RedriveAll(context.Background(), chronos.Query{Job: job, Status: []chronos.Status{chronos.StatusLost}})
 		if w.log.count("restored items redriven", n); err != nil {
 			w.log.violation("restore", job, now(), "its lost items cannot be redriven: %v", err)

@@ -29,6 +29,7 @@ type log struct {
 
 	groups      groupLog
 	workflows   workflowLog
+	batches     batchLog
 	checkpoints map[string]checkpoint // by execution
 	out         io.Writer             // gets every line at once, if it is there
 }
@@ -299,6 +300,11 @@ func (l *log) liveOn(p *proc) (out []*attempt) {
 	for _, a := range l.attempts {
 		if a.proc == p && !a.hasEnded() {
 			out = append(out, a)
+		}
+	}
+	for _, c := range l.batches.live {
+		if c.proc == p && !c.hasEnded() {
+			out = append(out, c.attempt)
 		}
 	}
 	return out

@@ -70,7 +70,16 @@ var mutants = []mutant{
 	{"a child is enqueued twice", "children.go", "for i := range w.count {", "for i := range w.count + 1 {\n\t\ti %= w.count", []string{"-nodes", "1"}, 1},
 	{"an incomplete list of children is continued", "raftfsm/internal/machine/children.go", "case l.GetToken() != c.Token:", "case false:", []string{"-nodes", "1"}, 5},
 	{"a cancel does not reach the children", "raftfsm/internal/machine/awaits.go", "if isCanceled {", "if isCanceled && false {", []string{"-nodes", "1"}, 1},
+
+	{"a call has one item more", "raftfsm/internal/machine/fill_call.go", "size := int(job.definition().Batch.Size)", "size := int(job.definition().Batch.Size) + 1", inBatches, 1},
+	{"a call does not count against a rate", "raftfsm/internal/machine/fill_call.go", "e.countStartForRate(job, opener.x)", "error(nil)", inBatches, 1},
+	{"a retry overtakes an earlier one of its call", "raftfsm/internal/machine/fill_call.go", "g.Active == 1 || !keepsOrder(def, x)", "g.Active >= 1", inBatches, 1},
+	{"a poisonous item costs the others attempts", "raftfsm/internal/machine/finish_attempt.go", "return !c.Snooze && !c.Spared", "return !c.Snooze", inBatches, 6},
 }
+
+// inBatches has TestBatches look for a mistake. The other mutants run without BatchQueues, whose load would shift the
+// moments at which their seeds catch them.
+var inBatches = []string{"-test.run", "TestBatches$", "-nodes", "1"}
 
 // TestMutants plants one mistake after the other, and looks with how many seeds the
 // simulation sees it.

@@ -93,6 +93,7 @@ func (p *proc) open() error {
 	}
 	if !w.awaitsRestore {
 		p.defineWorkflows()
+		p.defineBatchJobs()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop, p.runResult = cancel, make(chan error, 1)

@@ -72,7 +72,7 @@ func (w *world) bringToRest() *dumps {
 	}
 	// Let triggers for a future time become due first. In a paused job they would never finish.
 	time.Sleep(w.maxTriggerDelay() + 2*w.profile.Lease + 5*time.Second)
-	if !w.drainWorkflows() || !w.drainGroups() || !w.pauseAll() || !w.awaitFinished() {
+	if !w.drainWorkflows() || !w.drainGroups() || !w.drainBatches() || !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}
 	time.Sleep(2*w.profile.Commit + w.profile.Heartbeat) // followers learn of the last commit

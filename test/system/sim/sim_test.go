@@ -26,6 +26,7 @@ var (
 	shorterFlag = flag.Bool("shorter", false, "only profiles of minutes and hours are drawn")
 	limitFlag   = flag.Duration("limit", 0, "a simulation that takes longer than this on the real clock is stuck: all goroutines are printed, and the process ends; 0: no limit")
 	faultsFlag  = flag.String("faults", "", "only these faults of the nemesis, by name, with commas; empty: all")
+	batchesFlag = flag.Bool("batches", false, "TestSim has the BatchQueues of TestBatches beside the other jobs")
 	traceFlag   = flag.String("trace", "", "a file for the whole timeline, and for what the nodes log")
 )
 
@@ -131,6 +132,26 @@ func watch(what string, at *atomic.Int64, done <-chan struct{}) {
 
 // TestSim runs simulations and adds up what they did.
 func TestSim(t *testing.T) {
+	simulateSeeds(t, "sim", func(w *world) {
+		if *batchesFlag {
+			w.drawBatchJobs()
+		}
+	})
+}
+
+// TestBatches runs simulations that have only the BatchQueues, and so get through more faults in the same time.
+func TestBatches(t *testing.T) {
+	sum := simulateSeeds(t, "sim-batches", func(w *world) {
+		w.drawBatchJobs()
+		w.onlyBatches = true
+	})
+	if sum.counts["batch calls that were full"] == 0 {
+		t.Error("no call was full: this test proves nothing")
+	}
+}
+
+// simulateSeeds runs the simulations that the flags ask for. target is that of the Makefile which repeats one.
+func simulateSeeds(t *testing.T, target string, change func(*world)) *total {
 	sum := &total{began: time.Now(), counts: map[string]int{}}
 	for seed := *seedFlag; ; seed++ {
 		done := seed >= *seedFlag+uint64(*countFlag)
@@ -139,13 +160,17 @@ func TestSim(t *testing.T) {
 		}
 		for range *repeatFlag {
 			began := time.Now()
-			w := simulate(t, seed, func(w *world) { w.lostWritesWindow = *liesFlag })
+			w := simulate(t, seed, func(w *world) {
+				w.lostWritesWindow = *liesFlag
+				change(w)
+			})
 			sum.add(w)
 			t.Logf("seed %d: %s, %d nodes, %v simulated in %v, %d starts", seed, w.profile.Name, len(w.founders), w.profile.Length, time.Since(began).Round(time.Millisecond), w.log.counts["starts"])
 			if len(w.log.violations) > 0 {
-				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make sim SEED=%d SEEDS=1 COUNT=20 HOURS=%v SIMFLAGS='-profile %s -nodes %d'", seed, w.profile.Name, len(w.founders), w.report(), formatCounts(w.log.counts), len(w.log.violations), w.briefly(), seed, *hoursFlag, w.profile.Name, len(w.founders))
+				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make %s SEED=%d SEEDS=1 COUNT=20 HOURS=%v SIMFLAGS='-profile %s -nodes %d -batches=%t'", seed, w.profile.Name, len(w.founders), w.report(), formatCounts(w.log.counts), len(w.log.violations), w.briefly(), target, seed, *hoursFlag, w.profile.Name, len(w.founders), *batchesFlag)
 			}
 		}
 	}
 	t.Logf("%s", sum)
+	return sum
 }

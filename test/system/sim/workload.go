@@ -18,6 +18,11 @@ import (
 // ends. The arguments after each function form the client's name, which also seeds its random
 // choices.
 func (w *world) startCallers() {
+	w.startBatchCallers()
+	w.startCaller((*caller).backups, "backup")
+	if w.onlyBatches {
+		return
+	}
 	plans := append(w.fixedPlans(), w.placedPlans()...)
 	jobsDeclared := make(chan struct{})
 	w.startCaller(func(c *caller) {
@@ -39,7 +44,6 @@ func (w *world) startCallers() {
 		w.startCaller(func(c *caller) { c.locks() }, "lock", i)
 	}
 	w.startCaller((*caller).readThings, "look")
-	w.startCaller((*caller).backups, "backup")
 }
 
 // declare puts the given jobs in order, as a program does when it starts. It repeats each put until

@@ -37,6 +37,9 @@ type world struct {
 	onlyFaults       string        // names of faults, with commas; "": all
 	progress         *atomic.Int64 // how far the simulation is, for who watches it from outside
 
+	batchJobs   []batchJob
+	onlyBatches bool // the other jobs get no callers
+
 	still chan struct{} // taken by who waits for a moment of rest
 
 	mu             sync.Mutex
