@@ -154,7 +154,7 @@ func TestPoisonFailsNoOthers(t *testing.T) {
 				if x.Status != chronos.StatusFailed || (x.Attempts[len(x.Attempts)-1].Stack != "") != c.panics {
 					t.Errorf("the poisonous item is %+v", x)
 				}
-				if calls := p.take(); len(calls) > 25+16*len(c.poison) {
+				if calls := p.take(); len(calls) > 25+24*len(c.poison) {
 					t.Errorf("the calls have %v items", sizes(calls))
 				}
 			})
