@@ -16,11 +16,12 @@ import (
 
 // A Call is one call of a handler that takes many items.
 type Call struct {
-	agent   *Agent
-	attempt *dispatch.Attempt // what the dispatcher runs; it has the ID and the token of the first item
-	items   []*Item           // in the order of their tokens
-	number  uint64            // as in the records of its items; 0 for a single execution that shares no calls, as while its job has no Batch
-	created int64             // when its job was created
+	agent        *Agent
+	attempt      *dispatch.Attempt // what the dispatcher runs; it has the ID and the token of the first item
+	items        []*Item           // in the order of their tokens
+	number       uint64            // as in the records of its items; 0 for a single execution that shares no calls, as while its job has no Batch
+	isOfOneGroup bool              // its job has Batch.ByGroup
+	created      int64             // when its job was created
 
 	mu       sync.Mutex // take it after the locks of the dispatcher
 	hasBegun bool
@@ -143,6 +144,7 @@ func (a *Agent) newCall(as raftfsm.Assignment) *Call {
 	c := &Call{agent: a, attempt: a.attemptFrom(as, nil), number: as.Execution.Call, created: as.Record.CreatedAt}
 	state := c.attempt.Tag.(*attemptState)
 	state.call = c
+	c.isOfOneGroup = as.Record.Definition.GetBatch().GetByGroup()
 	state.startBy, state.expiry, state.isBeyondEnd = 0, 0, false // each item has its own
 	if as.Execution.Call != 0 {
 		state.ownTimeout = 0

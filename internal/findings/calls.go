@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 
-	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/ledger/kinds"
 	"github.com/chronos-go/chronos/store"
 )
@@ -35,7 +34,7 @@ func (l *look) callWait(x *execution, ready int64) (opener *execution, since int
 		if j.def.Batch.ByGroup {
 			return nil, 0
 		}
-		if opener = l.execution(j, j.state.Opener); opener == nil || !ledger.IsOpener(opener.Execution) {
+		if opener = l.execution(j, store.OpenerFor(j.state, x.Execution)); opener == nil || !store.IsOpener(opener.Execution) {
 			return nil, 0
 		}
 	}

@@ -14,11 +14,6 @@ type CallWait struct {
 	FillsUntil int64            // when the call is due at the latest; 0 if it is due, or has one of the reasons above
 }
 
-// IsOpener reports whether an item waits at a key or for a node in the name of a call.
-func IsOpener(x *store.Execution) bool {
-	return x.GetCallAt() != 0 && (x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_ROOM)
-}
-
 // CallWaitOf returns nil unless an item waits until a call takes it along, or is in the line behind one that does.
 func CallWaitOf(r *store.Reader, job string, x *store.Execution, now time.Time) (*CallWait, error) {
 	head, err := headOfCall(r, job, x)
@@ -34,14 +29,14 @@ func CallWaitOf(r *store.Reader, job string, x *store.Execution, now time.Time) 
 		return &CallWait{Paused: true}, err
 	}
 	due := head.CallAt
-	if !IsOpener(head) && !record.GetDefinition().GetBatch().GetByGroup() {
+	if !store.IsOpener(head) && !record.GetDefinition().GetBatch().GetByGroup() {
 		if state.GetCallAt() != 0 { // an older item of another group may open the call
 			due = min(due, state.CallAt)
 		}
-		head, err = OpenerOf(r, job, state)
+		head, err = r.Execution(job, store.OpenerFor(state, head))
 	}
 	switch {
-	case IsOpener(head):
+	case store.IsOpener(head):
 		return &CallWait{Opener: head}, err
 	case due > now.UnixNano():
 		return &CallWait{FillsUntil: due}, err
@@ -64,20 +59,8 @@ func headOfCall(r *store.Reader, job string, x *store.Execution) (*store.Executi
 		return nil, err
 	}
 	head, err := r.Execution(job, g.Contender)
-	if head.GetWait() != store.Wait_WAIT_CALL && !IsOpener(head) {
+	if head.GetWait() != store.Wait_WAIT_CALL && !store.IsOpener(head) {
 		return nil, err
 	}
 	return head, nil
-}
-
-// OpenerOf returns the opener of a job without Batch.ByGroup, nil if it has none at present.
-func OpenerOf(r *store.Reader, job string, state *store.Schedule) (*store.Execution, error) {
-	if state.GetOpener() == "" {
-		return nil, nil
-	}
-	x, err := r.Execution(job, state.Opener)
-	if !IsOpener(x) {
-		return nil, err
-	}
-	return x, nil
 }

@@ -132,16 +132,18 @@ func TestPoisonFailsNoOthers(t *testing.T) {
 		poison                  []int
 		within                  time.Duration
 	}{
-		"a panic":                  {panics: true, items: 100, attempts: 1, poison: []int{37}, within: 2 * time.Second},
-		"a panic in a group":       {panics: true, items: 100, groups: 1, attempts: 1, poison: []int{37}, within: 2 * time.Second},
-		"errors":                   {items: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
-		"the last of its call":     {items: 300, attempts: 2, poison: []int{99}, within: 5 * time.Second},
-		"one in each half":         {items: 300, attempts: 2, poison: []int{0, 37, 50, 99}, within: 20 * time.Second},
-		"many groups":              {items: 300, groups: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
-		"five customers":           {items: 500, groups: 5, attempts: 3, poison: []int{37}, within: 20 * time.Second},
-		"the first of a group":     {items: 200, groups: 1, attempts: 5, poison: []int{0}, within: time.Minute},
-		"no other call":            {items: 100, poison: []int{62}, within: 6 * time.Hour},
-		"no other call in a group": {items: 100, groups: 1, poison: []int{0}, within: 6 * time.Hour},
+		"a panic":                    {panics: true, items: 100, attempts: 1, poison: []int{37}, within: 2 * time.Second},
+		"a panic in a group":         {panics: true, items: 100, groups: 1, attempts: 1, poison: []int{37}, within: 2 * time.Second},
+		"errors":                     {items: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
+		"the last of its call":       {items: 300, attempts: 2, poison: []int{99}, within: 5 * time.Second},
+		"one in each half":           {items: 300, attempts: 2, poison: []int{0, 37, 50, 99}, within: 20 * time.Second},
+		"many groups":                {items: 300, groups: 300, attempts: 2, poison: []int{37}, within: 5 * time.Second},
+		"five customers":             {items: 500, groups: 5, attempts: 3, poison: []int{37}, within: 20 * time.Second},
+		"the first of a group":       {items: 200, groups: 1, attempts: 5, poison: []int{0}, within: time.Minute},
+		"two at the head of a group": {items: 200, groups: 1, attempts: 3, poison: []int{0, 1}, within: time.Minute},
+		"the last call of an import": {items: 250, attempts: 2, poison: []int{237}, within: 5 * time.Second},
+		"no other call":              {items: 100, poison: []int{62}, within: 6 * time.Hour},
+		"no other call in a group":   {items: 100, groups: 1, poison: []int{0}, within: 6 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rig.PassesDays(t)
@@ -160,6 +162,43 @@ func TestPoisonFailsNoOthers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRedriveFindsPoisonInAQuietJob(t *testing.T) {
+	withProvider(t, chronostest.Options{}, chronos.Job{Retry: chronos.Retry{MaxAttempts: 3}}, poisoned(false, 7), func(t *testing.T, p *provider) {
+		p.enqueue(0, 10, nil)
+		p.Advance(time.Minute)
+		p.wantStatuses("failed:10")
+		_, err := p.Scheduler().RedriveAll(t.Context(), chronos.Query{Job: "push"})
+		p.must(err)
+		p.Advance(time.Minute)
+		p.wantStatuses("failed:1 succeeded:9")
+	})
+}
+
+func TestPoisonHoldsUpGroupsBesideAnUnrelatedRetry(t *testing.T) {
+	fn := func(ctx context.Context, items []*item) error {
+		if items[0].Payload == 999 {
+			return chronos.RetryAfter(time.Hour, nil)
+		}
+		return poisoned(false, 37)(ctx, items)
+	}
+	withProvider(t, chronostest.Options{}, chronos.Job{}, fn, func(_ *testing.T, p *provider) {
+		p.enqueue(999, 1_000, nil)
+		p.Advance(2 * time.Second)
+		p.enqueue(0, 200, inGroups(5))
+		p.Advance(time.Minute)
+		p.wantStatuses("pending:34 succeeded:167") // the poisonous item, those behind it, and the unrelated one
+	})
+}
+
+func TestDigestStaysWholeInAnOutage(t *testing.T) {
+	down := func(context.Context, []*item) error { return rig.ErrBoom }
+	withProvider(t, chronostest.Options{}, chronos.Job{Batch: chronos.Batch{Size: 4, ByGroup: true}}, down, func(_ *testing.T, p *provider) {
+		p.enqueue(0, 6, inGroups(1))
+		p.Advance(3 * time.Second)
+		p.wantSizes(4, 4, 4, 4)
+	})
 }
 
 func TestPoisonStaysAlone(t *testing.T) {
@@ -218,10 +257,12 @@ func TestHalvesJoinAfterPanicsEverywhere(t *testing.T) {
 		}
 		return nil
 	}
-	withProvider(t, chronostest.Options{}, chronos.Job{Retry: chronos.Retry{Initial: time.Minute}}, fn, func(_ *testing.T, p *provider) {
+	withProvider(t, chronostest.Options{}, chronos.Job{Retry: chronos.Retry{Initial: time.Minute}}, fn, func(t *testing.T, p *provider) {
 		p.enqueue(0, 20, nil)
 		p.Advance(100 * time.Second)
-		p.take()
+		if got := sizes(p.take()); len(got) > 2*20+2 {
+			t.Errorf("the items were tried alone more than once: %v", got)
+		}
 		isUp.Store(true)
 		p.Advance(time.Hour)
 		p.wantSizes(20)

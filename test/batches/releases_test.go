@@ -82,7 +82,7 @@ func wantEachOnceInOrder(t *testing.T, calls []call, items, groups int) {
 func withTwoTypes(t *testing.T, fn handler, test func(t *testing.T, p *provider)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &provider{t: t}
-		job := chronos.Job{ID: "push", Parallel: 1}
+		job := chronos.Job{ID: "push", Parallel: 1, Batch: chronos.Batch{Size: 3}}
 		p.open(chronostest.Options{Nodes: 2, Define: func(s *chronos.Scheduler) {
 			if s.Status().Node != "node-1" {
 				p.job = chronos.BatchQueue(s, job, p.noting(fn))
@@ -114,13 +114,13 @@ func TestItemThatOneReleaseDecodesKeepsItsPlace(t *testing.T) {
 
 func TestItemsThatWaitForOneReleaseHoldUpNoOthers(t *testing.T) {
 	withTwoTypes(t, lasting(time.Minute), func(_ *testing.T, p *provider) {
-		for _, n := range []int{997, 998, 999, 1, 2} {
+		for _, n := range []int{994, 995, 996, 997, 998, 999, 1, 2} {
 			p.enqueue(n, n+1, inGroups(1_000))
 			p.Advance(5 * time.Second)
 		}
-		p.wantSizes(1, 1, 1) // 997, 1 and 2
-		p.Advance(time.Minute)
-		p.wantSizes(2)
+		p.wantSizes(1, 1, 1) // 994, 1 and 2
+		p.Advance(2 * time.Minute)
+		p.wantSizes(3, 2)
 	})
 }
 

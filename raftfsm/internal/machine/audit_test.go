@@ -559,7 +559,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_PAUSE:
 	case store.Wait_WAIT_CALL:
-		a.want[fmt.Sprintf("waiting %s %d %s %s", callQueue(id), x.Rank, id, exec)]++
+		a.want[fmt.Sprintf("waiting %s %d %s %s", x.Class, x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_GROUP:
 		a.deadline(id, exec, x)

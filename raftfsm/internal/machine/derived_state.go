@@ -20,7 +20,7 @@ type derived struct {
 	waitingForRate    map[string]int              // executions that have a slot, and wait for the key's rate
 	queuesAtKey       map[string][]string         // the queues for slots and for the rate, by concurrency key; sorted
 	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
-	waitingForCall    map[string]int              // executions in the call queue, by job
+	waitingForCall    map[string]int              // executions that wait for a call, by queue
 	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
 	nodeQueuesToCheck map[string]bool             // the queues for a node that are not in queuesAtLimit; some may be empty
 	queuesAtLimit     map[string][]string         // own queues of jobs that are at their limit on all nodes, by job

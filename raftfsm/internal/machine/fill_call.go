@@ -128,7 +128,7 @@ func (e *entry) fill(f *filling) error {
 // takeContenders takes the first items of the call queue that may join a call.
 func (e *entry) takeContenders(f *filling) error {
 	const passedMax = 16 // that may not join, for each item of the call
-	queued, err := e.queueHead(callQueue(f.job.id), min(f.job.definition().Batch.Size, int64(f.size)*passedMax))
+	queued, err := e.queueHead(callQueueOf(f.job, f.items[0].x), min(f.job.definition().Batch.Size, int64(f.size)*passedMax))
 	if err != nil {
 		return err
 	}

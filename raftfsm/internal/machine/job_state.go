@@ -114,7 +114,7 @@ func (e *entry) saveJob(job *jobState) error {
 	if job.state.Queued > 0 || e.m.held[job.id] > 0 {
 		e.m.jobsToRecheck[job.id] = true
 	}
-	if e.m.waitingForCall[job.id] > 0 {
+	if e.m.waitsForCalls(job.id) {
 		e.noteCallQueue(job.id, never)
 	}
 	if !job.isAbsent() || !e.follows(removedJobKeepsPauses) {

@@ -15,7 +15,7 @@ import (
 // a call fills up while it waits.
 //
 // A job has one opener at a time, or the openers would have nobody left to take. With Batch.ByGroup, each group has its own.
-// The items that a node has declined have a second opener, because they may wait for a node that the others do not need.
+// The items that a node has declined have a second queue and opener, because they may wait for a node that the others do not need.
 //
 // An entry looks only at the jobs that it has changed. All else is left to the job's timer, so a restart changes nothing.
 
@@ -30,14 +30,26 @@ const (
 
 func callQueue(job string) string { return callQueuePrefix + job }
 
+func declinedCallQueue(job string) string {
+	return callQueue(job) + needsSeparator + string(demandAvoid)
+}
+
+// callQueueOf returns the queue in which an item waits for its call.
+func callQueueOf(job *jobState, x *store.Execution) string {
+	if len(x.DeclinedBy) > 0 && !job.definition().Batch.ByGroup {
+		return declinedCallQueue(job.id)
+	}
+	return callQueue(job.id)
+}
+
+// waitsForCalls reports whether items of a job wait for a call.
+func (d *derived) waitsForCalls(job string) bool {
+	return len(d.waitingForCall) > 0 && d.waitingForCall[callQueue(job)]+d.waitingForCall[declinedCallQueue(job)] > 0
+}
+
 // sharesCalls reports whether an execution waits for others before it asks for a node.
 func sharesCalls(def *store.Definition, x *store.Execution) bool {
 	return def.GetBatch() != nil && isGrouped(x) && !boundToNode(x)
-}
-
-// isOpener reports whether an execution has left the call queue, and is on its way to a node.
-func isOpener(x *store.Execution) bool {
-	return x.GetCallAt() != never && (x.Wait == waitsAtKey || x.Wait == waitsForNode)
 }
 
 // callTime returns when the call is due for which the contender of a group begins to wait.
@@ -159,99 +171,86 @@ func (e *entry) openCallsOf(job *jobState, newest int64) (timer int64, err error
 	if batch == nil || job.state.Paused { // a sweep or a deletion empties the queue, and a resume changes the job
 		return never, nil
 	}
-	for e.m.waitingForCall[job.id] > 0 {
+	for declined := declinedCallQueue(job.id); e.m.waitingForCall[declined] > 0; { // they have had their wait
+		if isOut, err := e.isOpenerOut(job, job.state.DeclinedOpener, declined); err != nil {
+			return never, err
+		} else if isOut {
+			break
+		}
 		if e.atWorkLimit() {
 			return e.now, nil
 		}
-		next, err := e.nextCall(job, newest)
-		if err != nil || next.at == never || next.at > e.now {
-			return next.at, err
+		if err := e.sendOpener(job, declined, &job.state.DeclinedOpener); err != nil {
+			return never, err
 		}
-		if err := e.sendOpener(job, next.opener); err != nil {
+	}
+	for e.m.waitingForCall[callQueue(job.id)] > 0 {
+		if e.atWorkLimit() {
+			return e.now, nil
+		}
+		at, err := e.nextCallTime(job, newest)
+		if err != nil || at == never || at > e.now {
+			return at, err
+		}
+		if err := e.sendOpener(job, callQueue(job.id), &job.state.Opener); err != nil {
 			return never, err
 		}
 	}
 	return never, nil
 }
 
-// A plannedCall says when the next call of a job is due, and which item opens it.
-type plannedCall struct {
-	at     int64 // never while the job has an opener
-	opener string
-}
-
-func (e *entry) nextCall(job *jobState, newest int64) (plannedCall, error) {
+// nextCallTime returns when the next call of a job is due, never while the job has an opener.
+func (e *entry) nextCallTime(job *jobState, newest int64) (int64, error) {
 	batch := job.definition().Batch
-	first, x, err := e.firstQueued(callQueue(job.id))
-	if err != nil || batch.ByGroup {
-		return plannedCall{x.GetCallAt(), first.Exec}, err
+	queue := callQueue(job.id)
+	if batch.ByGroup {
+		_, first, err := e.firstQueued(queue)
+		return first.GetCallAt(), err
 	}
-	if isOut, err := e.isOpenerOut(job, false); isOut || err != nil {
-		return plannedCall{}, err
+	switch isOut, err := e.isOpenerOut(job, job.state.Opener, queue); {
+	case isOut || err != nil:
+		return never, err
+	case int64(e.m.waitingForCall[queue]) >= batch.Size:
+		return e.now, nil
+	case job.state.CallAt > e.now && job.state.CallLacks > 0: // saves reading the queue for each new item
+		return min(job.state.CallAt, cmp.Or(newest, job.state.CallAt)), nil
 	}
-	passesDeclined, err := e.isOpenerOut(job, true)
-	switch timer := job.state.CallAt; {
-	case err != nil:
-		return plannedCall{}, err
-	case passesDeclined:
-	case int64(e.m.waitingForCall[job.id]) >= batch.Size:
-		return plannedCall{e.now, first.Exec}, nil
-	case timer > e.now && job.state.CallLacks > 0: // saves reading the queue for each new item
-		return plannedCall{min(timer, cmp.Or(newest, timer)), first.Exec}, nil
-	}
-	return e.readCallQueue(job, passesDeclined)
+	return e.readCallQueue(job)
 }
 
-// opener returns where a job notes its opener, or that of its declined items.
-func (job *jobState) opener(ofDeclined bool) *string {
-	if ofDeclined {
-		return &job.state.DeclinedOpener
-	}
-	return &job.state.Opener
-}
-
-func wasDeclined(x *store.Execution) bool { return len(x.DeclinedBy) > 0 }
-
-// isOpenerOut reports whether an opener of a job is still on its way to a node.
-func (e *entry) isOpenerOut(job *jobState, ofDeclined bool) (bool, error) {
-	exec := *job.opener(ofDeclined)
+// isOpenerOut reports whether the last opener of a queue is still on its way to a node.
+func (e *entry) isOpenerOut(job *jobState, exec, queue string) (bool, error) {
 	if exec == "" {
 		return false, nil
 	}
 	x, err := e.tx.Execution(job.id, exec)
-	return isOpener(x) && wasDeclined(x) == ofDeclined, err
+	return store.IsOpener(x) && callQueueOf(job, x) == queue, err
 }
 
-// readCallQueue plans the next call from the items that wait for it, and notes how many it lacks.
-func (e *entry) readCallQueue(job *jobState, passesDeclined bool) (next plannedCall, _ error) {
+// readCallQueue returns when the next call is due for the items that wait for it, and notes how many it lacks.
+func (e *entry) readCallQueue(job *jobState) (at int64, _ error) {
 	def := job.definition()
 	queued, err := e.queueHead(callQueue(job.id), def.Batch.Size)
 	if err != nil {
-		return next, err
+		return never, err
 	}
 	job.state.CallLacks = def.Batch.Size
 	for _, w := range queued {
 		x, err := e.loadWaiting(job.id, w.Exec, waitsForCall)
 		if err != nil {
-			return next, err
-		}
-		if passesDeclined && wasDeclined(x) {
-			continue
+			return never, err
 		}
 		g, err := e.loadGroup(groupOf(job, x))
 		if err != nil {
-			return next, err
+			return never, err
 		}
-		job.state.CallLacks -= countReady(def, g, x)
-		next = plannedCall{min(cmp.Or(next.at, x.CallAt), x.CallAt), cmp.Or(next.opener, w.Exec)}
-		if job.state.CallLacks <= 0 || next.at <= e.now {
-			return plannedCall{e.now, next.opener}, nil
+		job.countTowardCall(countReady(def, g, x))
+		at = min(cmp.Or(at, x.CallAt), x.CallAt)
+		if job.state.CallLacks == 0 || at <= e.now {
+			return e.now, nil
 		}
 	}
-	if passesDeclined { // the count is not that of the whole queue
-		job.state.CallLacks = 0
-	}
-	return next, nil
+	return at, nil
 }
 
 // countTowardCall notes that the next call of a job may have up to so many more items.
@@ -259,18 +258,18 @@ func (job *jobState) countTowardCall(items int64) {
 	job.state.CallLacks = max(job.state.CallLacks-items, 0)
 }
 
-// sendOpener has an item of the call queue ask for a slot and a node.
-func (e *entry) sendOpener(job *jobState, exec string) error {
-	x, err := e.loadWaiting(job.id, exec, waitsForCall)
+// sendOpener has the first item of a call queue ask for a slot and a node, and notes it in the job.
+func (e *entry) sendOpener(job *jobState, queue string, opener *string) error {
+	w, x, err := e.firstQueued(queue)
 	if err != nil {
 		return err
 	}
-	if err := e.stopWaiting(job, exec, x); err != nil {
+	if err := e.stopWaiting(job, w.Exec, x); err != nil {
 		return err
 	}
 	job.state.CallLacks = 0
-	*job.opener(wasDeclined(x)) = exec
-	if err := e.placeOrPostponeIfTooBig(job, exec, x, (*entry).queueForSlotOrNode); err != nil {
+	*opener = w.Exec
+	if err := e.placeOrPostponeIfTooBig(job, w.Exec, x, (*entry).queueForSlotOrNode); err != nil {
 		return err
 	}
 	e.countWorkOf(job, x)
@@ -296,7 +295,7 @@ func (e *entry) deferCalls() error {
 
 // timerForFreshLook returns the timer with which the call queue of a job is looked at as soon as possible.
 func (e *entry) timerForFreshLook(job *jobState) int64 {
-	if !job.exists() || e.m.waitingForCall[job.id] == 0 {
+	if !job.exists() || !e.m.waitsForCalls(job.id) {
 		return never
 	}
 	return min(cmp.Or(job.state.CallAt, e.now), e.now)

@@ -18,8 +18,8 @@ type callAudit struct {
 	items   map[uint64]int                      // on nodes, by call
 	first   map[uint64]*store.Execution         // one of those
 	inGroup map[store.GroupID]map[uint64]uint64 // those of each group
-	queued  map[string]int                      // in the call queue, by job
-	dueAt   map[string]int64                    // the earliest time for a call among those
+	queued  map[string]int                      // in each call queue
+	dueAt   map[string]int64                    // the earliest time for a call among those of each job
 	openers map[string]bool                     // by job
 }
 
@@ -31,9 +31,9 @@ func newCallAudit() callAudit {
 func (c callAudit) add(job string, x *store.Execution) (holds bool, _ error) {
 	switch {
 	case x.Wait == waitsForCall:
-		c.queued[job]++
+		c.queued[x.Class]++
 		c.dueAt[job] = min(cmp.Or(c.dueAt[job], x.CallAt), x.CallAt)
-	case isOpener(x):
+	case store.IsOpener(x):
 		c.openers[job] = true
 	case x.CallAt != never:
 		return false, fmt.Errorf("it has a time for its call in %s", x.Wait)
@@ -74,7 +74,7 @@ func (a *auditor) calls(f *applier) error {
 			return fmt.Errorf("group %v is in the calls %v, and its record is {%v}", id, calls, g)
 		}
 	}
-	for job := range c.queued {
+	for job := range c.dueAt {
 		rec, jobErr := a.r.Job(job)
 		st, err := a.r.Schedule(job)
 		if err := errors.Join(jobErr, err); err != nil {

@@ -16,8 +16,8 @@ func (d *derived) lengthsOf(queue string) (lengths map[string]int, key string) {
 	if job, ok := strings.CutPrefix(queue, heldQueuePrefix); ok {
 		return d.held, job
 	}
-	if job, ok := strings.CutPrefix(queue, callQueuePrefix); ok {
-		return d.waitingForCall, job
+	if strings.HasPrefix(queue, callQueuePrefix) {
+		return d.waitingForCall, queue
 	}
 	if key, ok := strings.CutPrefix(queue, keyQueuePrefix); ok {
 		return d.waitingForSlot, key

@@ -109,7 +109,7 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 		x.Node = ""
 		x.Incarnation = 0
 	}
-	if state != waitsForCall && !isOpener(x) {
+	if state != waitsForCall && !store.IsOpener(x) {
 		x.CallAt = never
 	}
 	x.Kind = job.kind()
@@ -276,7 +276,7 @@ func (e *entry) waitForCall(job *jobState, exec string, x *store.Execution) erro
 // times if each group has calls of its own.
 func (e *entry) enterCallQueue(job *jobState, exec string, x *store.Execution, at, turn int64) error {
 	x.CallAt = at
-	setQueuePosition(x, callQueue(job.id), turn)
+	setQueuePosition(x, callQueueOf(job, x), turn)
 	if job.definition().Batch.ByGroup {
 		x.Rank = at
 	}
@@ -288,7 +288,7 @@ func (e *entry) enterCallQueue(job *jobState, exec string, x *store.Execution, a
 }
 
 func callEntry(job, exec string, x *store.Execution) store.WaitingEntry {
-	return store.WaitingEntry{Class: callQueue(job), Rank: x.Rank, Job: job, Exec: exec}
+	return store.WaitingEntry{Class: unhashedQueueName(x), Rank: x.Rank, Job: job, Exec: exec}
 }
 
 // waitAtKey queues an active execution at its job's concurrency key. If it has a slot already, it waits only for the

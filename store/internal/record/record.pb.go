@@ -3277,16 +3277,15 @@ func (x *Batch) GetByGroup() bool {
 
 // CallFailure is what an item keeps of a call that has failed as a whole. Only nodes write it. From feature level 10 on.
 type CallFailure struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Started          int64                  `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // of that call
-	Half             uint64                 `protobuf:"varint,2,opt,name=half,proto3" json:"half,omitempty"`       // its next call has only items with the same number; 0 = it is in no half
-	HalfSize         uint32                 `protobuf:"varint,5,opt,name=half_size,json=halfSize,proto3" json:"half_size,omitempty"`
-	IsFirstHalf      bool                   `protobuf:"varint,3,opt,name=is_first_half,json=isFirstHalf,proto3" json:"is_first_half,omitempty"`
-	Whole            uint64                 `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`                                                 // names the call that was halved first; outside a half, it shares calls only with items of that one
-	LastWasHalved    bool                   `protobuf:"varint,4,opt,name=last_was_halved,json=lastWasHalved,proto3" json:"last_was_halved,omitempty"`          // what would have been its last attempt has been halved before
-	BlockerWasHalved bool                   `protobuf:"varint,7,opt,name=blocker_was_halved,json=blockerWasHalved,proto3" json:"blocker_was_halved,omitempty"` // so has a call that held up all other items of its job
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Started       int64                  `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // of that call
+	Half          uint64                 `protobuf:"varint,2,opt,name=half,proto3" json:"half,omitempty"`       // its next call has only items with the same number; 0 = it is in no half
+	HalfSize      uint32                 `protobuf:"varint,5,opt,name=half_size,json=halfSize,proto3" json:"half_size,omitempty"`
+	IsFirstHalf   bool                   `protobuf:"varint,3,opt,name=is_first_half,json=isFirstHalf,proto3" json:"is_first_half,omitempty"`
+	Whole         uint64                 `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`                       // names the call that was halved first; outside a half, it shares calls only with items of that one
+	WasAlone      bool                   `protobuf:"varint,4,opt,name=was_alone,json=wasAlone,proto3" json:"was_alone,omitempty"` // it has failed alone since then, and no other call has succeeded
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CallFailure) Reset() {
@@ -3354,16 +3353,9 @@ func (x *CallFailure) GetWhole() uint64 {
 	return 0
 }
 
-func (x *CallFailure) GetLastWasHalved() bool {
+func (x *CallFailure) GetWasAlone() bool {
 	if x != nil {
-		return x.LastWasHalved
-	}
-	return false
-}
-
-func (x *CallFailure) GetBlockerWasHalved() bool {
-	if x != nil {
-		return x.BlockerWasHalved
+		return x.WasAlone
 	}
 	return false
 }
@@ -10342,15 +10334,14 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05Batch\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x12\n" +
 	"\x04wait\x18\x02 \x01(\x03R\x04wait\x12\x19\n" +
-	"\bby_group\x18\x03 \x01(\bR\abyGroup\"\xe8\x01\n" +
+	"\bby_group\x18\x03 \x01(\bR\abyGroup\"\xaf\x01\n" +
 	"\vCallFailure\x12\x18\n" +
 	"\astarted\x18\x01 \x01(\x03R\astarted\x12\x12\n" +
 	"\x04half\x18\x02 \x01(\x04R\x04half\x12\x1b\n" +
 	"\thalf_size\x18\x05 \x01(\rR\bhalfSize\x12\"\n" +
 	"\ris_first_half\x18\x03 \x01(\bR\visFirstHalf\x12\x14\n" +
-	"\x05whole\x18\x06 \x01(\x04R\x05whole\x12&\n" +
-	"\x0flast_was_halved\x18\x04 \x01(\bR\rlastWasHalved\x12,\n" +
-	"\x12blocker_was_halved\x18\a \x01(\bR\x10blockerWasHalved\"9\n" +
+	"\x05whole\x18\x06 \x01(\x04R\x05whole\x12\x1b\n" +
+	"\twas_alone\x18\x04 \x01(\bR\bwasAlone\"9\n" +
 	"\tGroupCall\x12\x12\n" +
 	"\x04call\x18\x01 \x01(\x04R\x04call\x12\x18\n" +
 	"\afurther\x18\x02 \x01(\x04R\afurther\"\xdb$\n" +

@@ -2272,16 +2272,6 @@ func (m *CallFailure) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.BlockerWasHalved {
-		i--
-		if m.BlockerWasHalved {
-			dAtA[i] = 1
-		} else {
-			dAtA[i] = 0
-		}
-		i--
-		dAtA[i] = 0x38
-	}
 	if m.Whole != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Whole))
 		i--
@@ -2292,9 +2282,9 @@ func (m *CallFailure) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x28
 	}
-	if m.LastWasHalved {
+	if m.WasAlone {
 		i--
-		if m.LastWasHalved {
+		if m.WasAlone {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -9378,7 +9368,7 @@ func (m *CallFailure) SizeVT() (n int) {
 	if m.IsFirstHalf {
 		n += 2
 	}
-	if m.LastWasHalved {
+	if m.WasAlone {
 		n += 2
 	}
 	if m.HalfSize != 0 {
@@ -9386,9 +9376,6 @@ func (m *CallFailure) SizeVT() (n int) {
 	}
 	if m.Whole != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Whole))
-	}
-	if m.BlockerWasHalved {
-		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -18049,7 +18036,7 @@ func (m *CallFailure) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 			m.IsFirstHalf = bool(v != 0)
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field LastWasHalved", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field WasAlone", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -18066,7 +18053,7 @@ func (m *CallFailure) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
-			m.LastWasHalved = bool(v != 0)
+			m.WasAlone = bool(v != 0)
 		case 5:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field HalfSize", wireType)
@@ -18105,26 +18092,6 @@ func (m *CallFailure) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
-		case 7:
-			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field BlockerWasHalved", wireType)
-			}
-			var v int
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				v |= int(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-			m.BlockerWasHalved = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
