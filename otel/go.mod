@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/otel
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108154324-1067ccea2686
+	github.com/chronos-go/chronos v0.0.0-20270109192612-cc4415c33e05
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0

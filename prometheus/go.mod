@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108193555-15ca1feac9e8
+	github.com/chronos-go/chronos v0.0.0-20270109192612-cc4415c33e05
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
 	go.yaml.in/yaml/v3 v3.0.6

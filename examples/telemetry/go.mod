@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/examples/telemetry
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270108193555-15ca1feac9e8
-	github.com/chronos-go/chronos/otel v0.0.0-20270108193555-15ca1feac9e8
-	github.com/chronos-go/chronos/prometheus v0.0.0-20270108193555-15ca1feac9e8
+	github.com/chronos-go/chronos v0.0.0-20270109192612-cc4415c33e05
+	github.com/chronos-go/chronos/otel v0.0.0-20270109192612-cc4415c33e05
+	github.com/chronos-go/chronos/prometheus v0.0.0-20270109192612-cc4415c33e05
 	github.com/prometheus/client_golang v1.25.0
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/exporters/stdout/stdouttrace v1.48.0
