@@ -170,6 +170,25 @@ func TestSchedulesShareCalls(t *testing.T) {
 	})
 }
 
+func TestCallTakesNoRunBeforeItsJitter(t *testing.T) {
+	job := chronos.Job{Batch: chronos.Batch{Wait: 10*time.Minute + time.Second}}
+	withProvider(t, chronostest.Options{}, job, nil, func(t *testing.T, p *provider) {
+		_, err := p.job.Schedule(t.Context(), "a", chronos.At(p.began.Add(10*time.Minute)).Jitter(24*time.Hour), 1)
+		p.must(err)
+		p.enqueue(0, 1, inGroup("a"))
+		p.Advance(25 * time.Hour)
+		p.wantSizes(1, 1)
+	})
+}
+
+func TestDigestOfOneItemDoesNotWait(t *testing.T) {
+	job := chronos.Job{PauseGroupOnFailure: true, Batch: chronos.Batch{Wait: time.Hour, ByGroup: true}}
+	withProvider(t, chronostest.Options{}, job, nil, func(_ *testing.T, p *provider) {
+		p.enqueue(0, 2, inGroup("a"))
+		p.wantCalls("0s [0]", "0s [1]")
+	})
+}
+
 func TestPayloadMemoryMakesCallsSmaller(t *testing.T) {
 	const memory, size, count = 4 << 20, 100_000, 60
 	var mu sync.Mutex

@@ -53,6 +53,24 @@ func TestItemsFailByThemselves(t *testing.T) {
 	})
 }
 
+func TestRetriesStayTogetherBeforeABacklog(t *testing.T) {
+	fn := func(ctx context.Context, items []*item) error {
+		if items[0].Payload == 0 && items[0].Execution.Attempt == 1 {
+			return rig.ErrBoom
+		}
+		return lasting(time.Minute)(ctx, items)
+	}
+	withProvider(t, chronostest.Options{}, chronos.Job{Parallel: 1, Batch: chronos.Batch{Size: 5}}, fn, func(t *testing.T, p *provider) {
+		p.enqueue(0, 30, nil)
+		p.Advance(10 * time.Minute)
+		p.wantStatuses("succeeded:30")
+		retries := p.take()[1:]
+		if !slices.ContainsFunc(retries, func(c call) bool { return slices.Equal(c.numbers, numbers(0, 5)) }) {
+			t.Errorf("the first five items did not come again together: %v", retries)
+		}
+	})
+}
+
 func TestErrorFailsAllItems(t *testing.T) {
 	for name, c := range map[string]struct {
 		fn    handler
