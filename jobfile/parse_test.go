@@ -109,7 +109,7 @@ func TestParseProblems(t *testing.T) {
 		{"name", job(`"name": "x"`), `"id" was meant, perhaps`},
 		{"zone", job(`"timeZone": "Asia/Tokyo"`), `a part of "schedule": "CRON_TZ=`},
 		{"cron", job(`"cron": "@daily"`), `"schedule" was meant, perhaps`},
-		{"unknown", job(`"colour": "red"`), "it knows buffer_max, catch_up_max"},
+		{"unknown", job(`"colour": "red"`), "it knows batch, buffer_max"},
 		{"field twice", job(`"timeout": "1m", "timeout": "2m"`), "line 2: jobs[0].timeout (job \"a\") is there twice"},
 		{"inner", job(`"retry": {"attempts": 3}`), "jobs[0].retry.attempts (job \"a\") is not a field"},
 		{"duration", job(`"timeout": "5 moons"`), `jobs[0].timeout (job "a") is "5 moons", which is not a duration; write it like 90s`},

@@ -47,6 +47,10 @@ var growth = map[string]func(j *chronos.Job, n int){
 	"Delivery":       func(j *chronos.Job, n int) { j.Delivery = chronos.AtMostOnce },
 	"Note":           func(j *chronos.Job, n int) { j.Note = strings.Repeat("n", n) },
 
+	"Batch.Size":    func(j *chronos.Job, n int) { batch(j).Size = n },
+	"Batch.Wait":    func(j *chronos.Job, n int) { batch(j).Wait = time.Duration(n) },
+	"Batch.ByGroup": func(j *chronos.Job, n int) { batch(j).ByGroup = n > 0 },
+
 	"Retry.Multiplier": func(j *chronos.Job, n int) { j.Retry.Multiplier = float64(n) },
 	"Retry.Max":        func(j *chronos.Job, n int) { j.Retry.Max = max(time.Second, time.Duration(n)) },
 
@@ -90,6 +94,11 @@ func hook(j *chronos.Job) *chronos.Webhook {
 	}
 	j.Webhook, j.Handler = &w, ""
 	return j.Webhook
+}
+
+func batch(j *chronos.Job) *chronos.Batch {
+	j.Parallel = max(j.Parallel, 1) // a Batch needs it
+	return &j.Batch
 }
 
 // labelsOf is n labels, as long as they may be.
