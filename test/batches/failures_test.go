@@ -71,6 +71,41 @@ func TestRetriesStayTogetherBeforeABacklog(t *testing.T) {
 	})
 }
 
+func TestRetryDoesNotShareTheWaitOfANewItem(t *testing.T) {
+	fn := func(_ context.Context, items []*item) error {
+		if items[0].Payload == 0 && items[0].Execution.Attempt == 1 {
+			return chronos.RetryAfter(10*time.Minute, rig.ErrBoom)
+		}
+		return nil
+	}
+	withProvider(t, chronostest.Options{}, chronos.Job{Batch: chronos.Batch{Wait: time.Hour}}, fn, func(_ *testing.T, p *provider) {
+		p.enqueue(0, 1, nil)
+		p.Advance(61 * time.Minute)
+		p.enqueue(1, 2, nil)
+		p.Advance(10 * time.Minute)
+		p.wantStatuses("succeeded:2")
+	})
+}
+
+func TestPanicStoresOneStack(t *testing.T) {
+	job := chronos.Job{Concurrency: chronos.Concurrency{Key: "provider", Rate: 1, Per: time.Hour}} // so that the halves wait
+	withProvider(t, chronostest.Options{}, job, poisoned(true, 37), func(t *testing.T, p *provider) {
+		all := p.enqueue(0, 100, nil)
+		p.Advance(time.Minute)
+		var stacks int
+		for _, x := range all {
+			for _, attempt := range p.execution(x.ID).Attempts {
+				if attempt.Stack != "" {
+					stacks++
+				}
+			}
+		}
+		if stacks != 1 {
+			t.Errorf("the panic has left %d stacks", stacks)
+		}
+	})
+}
+
 func TestErrorFailsAllItems(t *testing.T) {
 	for name, c := range map[string]struct {
 		fn    handler

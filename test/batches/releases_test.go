@@ -167,3 +167,37 @@ func TestBatchIsRefusedBesideAnOlderMember(t *testing.T) {
 		}
 	})
 }
+
+func TestItemsForEveryNodeKeepTheirNodesInABatchQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var batches atomic.Bool
+		var ran rig.SafeBuffer
+		p := &provider{t: t}
+		p.open(chronostest.Options{Nodes: 3, Define: func(s *chronos.Scheduler) {
+			if !batches.Load() {
+				retry := chronos.Retry{MaxAttempts: 5, Initial: time.Minute, NoJitter: true}
+				job := chronos.Job{ID: "push", Parallel: 1, Placement: chronos.Placement{EveryNode: true}, Retry: retry}
+				p.job = chronos.Define(s, job, func(context.Context, chronos.Execution, int) error { return rig.ErrBoom })
+				return
+			}
+			p.job = chronos.BatchQueue(s, chronos.Job{ID: "push"}, func(_ context.Context, items []*item) error {
+				for _, it := range items {
+					fmt.Fprintln(&ran, it.Execution.Node)
+				}
+				return nil
+			})
+		}})
+		p.must(p.job.Enqueue(t.Context(), 1))
+		p.Advance(time.Second)
+		batches.Store(true)
+		for _, node := range p.Nodes() {
+			p.Stop(node)
+			p.Restart(node)
+			p.Advance(time.Second)
+		}
+		p.Advance(2 * time.Minute)
+		if got := slices.Sorted(strings.FieldsSeq(ran.String())); !slices.Equal(got, p.Nodes()) {
+			t.Errorf("the item ran on %v", got)
+		}
+	})
+}
