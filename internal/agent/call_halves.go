@@ -30,8 +30,8 @@ func (c *Call) blame(items []Item, res dispatch.Result) {
 	hasNewPanic := res.Stack != "" && slices.ContainsFunc(items, func(it Item) bool { return !it.earlier.GetWasAlone() })
 	isProbed := whole == 0 && others.giveNoSign
 	halves := len(items) > 1 && (hasNewPanic || others.succeed || earlier.GetIsFirstHalf() || isProbed || isLast)
-	switch isCause := len(items) == 1 && isHalf && others.succeed; {
-	case isCause: // it stays alone
+	switch {
+	case len(items) == 1 && isHalf && others.succeed: // it is the cause, and stays alone
 		whole = items[0].Attempt.Token
 	case halves:
 		whole = cmp.Or(whole, items[0].Attempt.Token)

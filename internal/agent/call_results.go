@@ -81,7 +81,7 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 	for _, one := range got {
 		one.Attempt.Tag.(*attemptState).callEnd = callEnd{size: len(got)}
 	}
-	if isUnexplained := res.Outcome != dispatch.Canceled && !res.Permanent && !res.HasRetryAfter; isUnexplained && len(blamed) > 0 {
+	if isUnexplained(res) && len(blamed) > 0 {
 		c.blame(blamed, res)
 	} else {
 		for _, it := range blamed {
@@ -111,12 +111,17 @@ func (c *Call) divide(res dispatch.Result) []ItemResult {
 	return all
 }
 
+// isUnexplained reports whether a failed call may have a poisonous item: it was not canceled, and its handler has not said what to do.
+func isUnexplained(res dispatch.Result) bool {
+	return res.Outcome != dispatch.Canceled && !res.Permanent && !res.HasRetryAfter
+}
+
 // resultOf returns the result of an item whose call has ended with res.
 func (it *Item) resultOf(res dispatch.Result) dispatch.Result {
 	if (it.isLeftOut && it.err == nil) || (res.NotStarted && res.Outcome == dispatch.Canceled && !it.isCanceled) {
 		return it.unstartedResult(dispatch.HandedBack, errLeftOut)
 	}
-	if staysOnNode := res.Stuck && res.Outcome == dispatch.HandedBack; it.err != nil && !staysOnNode {
+	if it.err != nil && (!res.Stuck || res.Outcome != dispatch.HandedBack) { // else the item stays on its node
 		res = it.call.agent.dispatcher.ResultOfPart(it.call.attempt, res, it.err)
 	}
 	res.ID, res.Token, res.Tag = it.Attempt.ID, it.Attempt.Token, it.Attempt.Tag

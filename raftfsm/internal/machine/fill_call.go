@@ -19,6 +19,11 @@ func isAloneInCall(def *store.Definition, x *store.Execution) bool {
 // keepsOrder reports whether the group of an item has one call at a time, and an item that waits for a retry holds it up.
 func keepsOrder(def *store.Definition, x *store.Execution) bool { return !hasRoomFor(def, x, 1) }
 
+// isHeldByRetry reports whether the line behind x must wait, because another member of its group waits for the time of a retry.
+func isHeldByRetry(def *store.Definition, g groupState, x *store.Execution) bool {
+	return g.Active > 1+g.Retries && keepsOrder(def, x)
+}
+
 // isInSamePart reports whether x belongs to the same part of a halved call as an item that is in a call already. A half that
 // has dissolved also takes the halves along that wait behind it in its group, which would never get to dissolve themselves.
 func isInSamePart(x, with *store.Execution) bool {
@@ -178,7 +183,7 @@ func (e *entry) addShare(f *filling, g groupState, first *store.Execution) (err 
 		s.lists = nil
 	case first.InPlainGroup && !store.HasStarted(first): // its retries and its line take turns, call by call
 		slices.Reverse(s.lists)
-	case keepsOrder(def, first) && g.Active > 1+g.Retries:
+	case isHeldByRetry(def, g, first):
 		s.lists = s.lists[:1]
 		s.heldFrom, err = e.firstDelayedPosition(g, first)
 	}

@@ -201,11 +201,16 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if c.Sleep && e.sleepsOutOfTurn(job, x) {
 		return e.sleepOutOfTurn(job, c.Execution, x, until)
 	}
-	if isHalved := c.Spared && !c.Sleep && c.CallFailure.GetHalf() != 0; isHalved { // the due index would not keep the halves apart
+	if halvesCall(c) { // the due index would not keep the halves apart
 		x.ReadyAt = e.now
 		return e.assignOrPostponeIfTooBig(job, c.Execution, x)
 	}
 	return e.waitForReadyTime(job, c.Execution, x, until)
+}
+
+// halvesCall reports whether a result puts its item into a half of its call, which runs without a delay.
+func halvesCall(c *command.Finish) bool {
+	return c.Spared && !c.Sleep && c.CallFailure.GetHalf() != 0
 }
 
 // countsAsFailure reports whether an unsuccessful attempt counts toward Retry.MaxAttempts. It does not if its handler only

@@ -81,7 +81,7 @@ func countReady(def *store.Definition, g groupState, contender *store.Execution)
 	if isAloneInCall(def, contender) {
 		return 1
 	}
-	if awaitsRetry := g.Active > 1+g.Retries; awaitsRetry && keepsOrder(def, contender) {
+	if isHeldByRetry(def, g, contender) {
 		return int64(1 + g.Retries)
 	}
 	return int64(1 + g.Retries + g.InLine)

@@ -320,7 +320,7 @@ func sameQueues(a, b *store.Definition) bool {
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	queue := unhashedQueueName(x)
 	key := def.ConcurrencyKey
-	if isQueued := x.Wait == waitsForNode || x.Wait == waitsAtKey; isQueued && sharesCalls(def, x) && !store.IsOpener(x) {
+	if (x.Wait == waitsForNode || x.Wait == waitsAtKey) && sharesCalls(def, x) && !store.IsOpener(x) {
 		return true
 	}
 	switch x.Wait {

@@ -151,7 +151,7 @@ func (b batchChecker) checkEnd(r chronos.Execution, attempts []*callItem) {
 		if a.verdict == besidePoison {
 			b.log.count("batch items beside a poisonous one", 1)
 		}
-		if isFree := a.verdict == besidePoison && b.job.panics; !isFree && a.verdict != itemSucceeded && a.verdict != interrupted {
+		if (a.verdict != besidePoison || !b.job.panics) && a.verdict != itemSucceeded && a.verdict != interrupted {
 			failures++
 		}
 	}
@@ -201,7 +201,7 @@ func (k *checker) checkRestoredBatches(run *restoredRun, old *checker) {
 		k.log.count("restored batch calls checked", len(b.ran))
 		for name, it := range b.items {
 			r, ok := b.records[name]
-			if inBackup := it.storedPos != 0 && it.storedPos < run.backup.call.beginPos; inBackup && !ok || r.Status == chronos.StatusLost {
+			if (it.storedPos != 0 && it.storedPos < run.backup.call.beginPos && !ok) || r.Status == chronos.StatusLost {
 				k.violation("restore", job.ID, run.ended, "%s is missing, or stays lost: %s", name, formatRecord(r))
 			}
 		}
