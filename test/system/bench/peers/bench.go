@@ -39,7 +39,7 @@ type goal struct {
 // benches lists all cases with their engines and goals, in the order of the table in
 // docs/performance.md.
 func benches() []bench {
-	return slices.Concat(everydayCases(), []bench{workflowsCase(), signalsCase(), batchesCase(), mailsCase()}, outboxCases(), quietCases(), speedCases(), overheadCases(), clusterCases(), historyCases(), day31Cases(), trickleCases(), webhookCases())
+	return slices.Concat(everydayCases(), []bench{queueCase(), workflowsCase(), signalsCase(), batchesCase(), mailsCase()}, outboxCases(), quietCases(), speedCases(), overheadCases(), clusterCases(), historyCases(), day31Cases(), trickleCases(), webhookCases())
 }
 
 // speedCases lists the benchmarks of how late handlers start, and how fast executions run and jobs

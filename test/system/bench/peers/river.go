@@ -163,15 +163,24 @@ func (c *child) river(stock int) error {
 			return err
 		}
 	}
+	return c.measureRiverRate(r, &ran, func(ctx context.Context) error {
+		if stock > 0 {
+			awaitCount(ctx, &ran, stock)
+			return nil
+		}
+		return keepQueueFilled(ctx, &ran, batch, func(n int) error { return r.insert(c.ctx, n) })
+	})
+}
+
+// measureRiverRate starts River, and measures how many jobs it runs in a second until feed returns.
+func (c *child) measureRiverRate(r *riverClient, ran *atomic.Int64, feed func(context.Context) error) error {
 	began, cpuTime := time.Now(), processorTime()
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Rate)
 	defer cancel()
 	if err := r.client.Start(c.ctx); err != nil {
 		return err
 	}
-	if stock > 0 {
-		awaitCount(ctx, &ran, stock)
-	} else if err := keepQueueFilled(ctx, &ran, batch, func(n int) error { return r.insert(c.ctx, n) }); err != nil {
+	if err := feed(ctx); err != nil {
 		return err
 	}
 	if err := r.stop(); err != nil {
