@@ -295,6 +295,7 @@ func (e *entry) assignFromQueues(queues []string) error {
 	}
 	e.growEventBuffer(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
+	alone := e.isAlone(heads)
 	for _, w := range heads {
 		if e.atWorkLimit() {
 			e.continueInNextEntry()
@@ -305,7 +306,7 @@ func (e *entry) assignFromQueues(queues []string) error {
 		} else if room == 0 {
 			continue // earlier ones have filled the nodes that can run it
 		}
-		postponed, err := e.tryOrPostponeIfTooBig(w, func() error { return e.assignQueued(w) })
+		postponed, err := e.tryOrPostponeIfTooBig(w, func() error { return e.assignQueued(w, alone) })
 		if err != nil {
 			return err
 		}
@@ -344,7 +345,9 @@ func (e *entry) firstInQueues(queues []string) ([]store.WaitingEntry, error) {
 //   - Its job is at its limit on the free nodes: it moves to the job's own queue.
 //   - It has waited without a slot, in that queue or because no node could run it: it needs one first.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
-func (e *entry) assignQueued(w store.WaitingEntry) error {
+//
+// alone says that no other execution could have had the node.
+func (e *entry) assignQueued(w store.WaitingEntry, alone bool) error {
 	job, x, err := e.loadQueued(w, waitsForNode)
 	if err != nil {
 		return err
@@ -368,6 +371,9 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)
 	default:
+		if alone && isGrouped(x) {
+			job.lone = &loneGroup{groupOf(job, x), encodeNodeNeeds(job.definition(), x)}
+		}
 		err = e.assignIfRateAllows(job, w.Exec, x, e.queuedNodeNeeds(job, x))
 	}
 	if err != nil {

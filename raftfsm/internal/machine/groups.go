@@ -39,24 +39,15 @@ func groupOf(job *jobState, x *store.Execution) store.GroupID {
 	return store.GroupID{Job: job.id, Name: x.Group, Node: x.Target}
 }
 
-// loadGroup reads a group, an empty one if it has no record.
-func (e *entry) loadGroup(id store.GroupID) (groupState, error) {
-	rec, err := e.tx.Group(id)
-	if rec == nil {
-		rec = &store.Group{}
-	}
-	return groupState{rec, id}, err
-}
-
 // saveGroup writes a group, or removes it if it is empty. It has saveJob look for the next contender.
 func (e *entry) saveGroup(job *jobState, g groupState) error {
 	if g.size() == 0 {
-		return e.tx.DeleteGroup(g.id)
+		return e.deleteGroup(g.id)
 	}
 	if (g.Contender == "" && g.InLine+g.Retries > 0) || (job.state.Paused && g.Retries > 0) || mayHastenCall(job.definitionOrNil(), g) {
 		job.groupsToAdvance = append(job.groupsToAdvance, g.id)
 	}
-	return e.tx.PutGroup(g.id, g.Group)
+	return e.putGroup(g)
 }
 
 // changeGroup reads, changes and saves the group of x.
@@ -457,13 +448,14 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if passes, err := e.passOrAwaitGroupRate(job, g, next.x); err != nil {
 		return err
 	} else if !passes {
-		return e.tx.PutGroup(id, g.Group) // saveGroup would have it advanced again
+		return e.putGroup(g) // saveGroup would have it advanced again
 	}
 	if e.isEarly(next.x) {
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepEarly}, &store.GroupSweep{})
 	}
 	err = e.stopWaitingInGroup(job, g, next.exec, next.x)
 	if err == nil && list == store.LineList {
+		e.unlisted = ledgerKey{job.id, next.exec}
 		err = e.activateInGroup(job, g, next.exec, next.x)
 	}
 	if err != nil {
@@ -487,6 +479,9 @@ func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) err
 	if e.followsOnStandby(job, x) {
 		x.Rank = e.rankOf(job, x) // its turn, if it comes back
 		return e.putOnStandby(job.supply, job, exec, x)
+	}
+	if node := e.nodeForLoneGroup(job, x); node != "" {
+		return e.assignFromLine(job, exec, x, node)
 	}
 	if sharesCalls(job.definition(), x) {
 		return e.waitForCall(job, exec, x)

@@ -26,7 +26,8 @@ type jobState struct {
 	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
 	comesBack            bool // the job is removed in the store, and record has it as a redrive brings it back
 
-	supply *supply // see supplyFromQueue
+	supply *supply    // see supplyFromQueue
+	lone   *loneGroup // see lone_group.go
 }
 
 // loadJob reads a job and its schedule state. For an unknown ID it returns an empty jobState.
