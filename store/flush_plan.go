@@ -34,8 +34,7 @@ func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 	large := f.isLarge(merged)
 	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: large || f.store.opts.Temporary}
 	if f.mayDefer(large) {
-		deferredByLastFlush := f.gen.pending.Deferred()
-		p.deferShortLived(deferredByLastFlush)
+		p.deferShortLived(f.gen.pending.Deferred(), shortLivedIn(merged, f.gen.pending.KeepsQueues))
 	}
 	return p
 }
@@ -64,9 +63,9 @@ func (f *flushRun) isLarge(l *memory.Layer) bool {
 
 // deferShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
 // writes to Badger. They stay in memory, and a redo file makes them durable.
-func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer) {
+func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer, isShortLived func(memory.Change) bool) {
 	all := p.merged.Changes
-	isDeferred, count := chooseDeferred(p.merged, deferredByLastFlush)
+	isDeferred, count := chooseDeferred(p.merged, deferredByLastFlush, isShortLived)
 	if count == 0 {
 		return
 	}
@@ -84,19 +83,18 @@ func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer) {
 	p.needsRedo = true
 }
 
-// chooseDeferred marks the changes that a flush keeps out of Badger, up to a limit: the records of
-// unfinished executions that were created since the last flush. Most are rewritten or deleted before the
+// chooseDeferred marks the changes that a flush keeps out of Badger, up to a limit: the short-lived
+// records that were created since the last flush. Most are rewritten or deleted before the
 // next one, so writing them now would be wasted work.
-func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, count int) {
+func chooseDeferred(l, deferredByLastFlush *memory.Layer, isShortLived func(memory.Change) bool) (isDeferred []bool, count int) {
 	const anyPrefix = ""
-	isUnfinished := unfinishedIn(l)
 	deferredBefore := deferredByLastFlush.Finder(anyPrefix)
 	isDeferred = make([]bool, len(l.Changes))
 	size := 0
 	for i, c := range l.Changes {
 		fits := size+c.Size() <= maxDeferredBytes && count < maxDeferredChanges
 		inBadger := c.Existed
-		if fits && !inBadger && isUnfinished(c) && deferredBefore.Value(c.Key) == nil {
+		if fits && !inBadger && isShortLived(c) && deferredBefore.Value(c.Key) == nil {
 			isDeferred[i] = true
 			count++
 			size += c.Size()
@@ -105,27 +103,33 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, co
 	return isDeferred, count
 }
 
-// unfinishedIn returns a function that reports whether a change of a layer belongs to an unfinished
-// execution. Call it in ascending order of keys. A wrong answer costs only time.
-func unfinishedIn(l *memory.Layer) func(memory.Change) bool {
-	// An execution is unfinished if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
+// shortLivedIn returns a function that reports whether a change of a layer belongs to an active execution. With
+// queues, so do the items in a line, and the answers to their triggers. Call it in ascending order of keys. A wrong
+// answer costs only time.
+func shortLivedIn(l *memory.Layer, queues bool) func(memory.Change) bool {
+	// An execution is active if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
 	// of record needs its own.
 	activeForExecutions := l.Finder(prefixActive)
 	activeForPayloads := l.Finder(prefixActive)
 	executions := l.Finder(prefixExecutions)
-	hasLock := func(execution []byte) bool { return indexedExecutionOf(nil, execution).set == setLocks }
+	endsSoon := func(execution []byte) bool {
+		x := indexedExecutionOf(nil, execution)
+		return x.set == setLocks || (queues && x.wait == Wait_WAIT_TURN)
+	}
 	return func(c memory.Change) bool {
 		kind := segmentOf(c.Key)
 		switch string(kind) {
 		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
 			return true
+		case prefixResults:
+			return queues
 		case prefixMembers:
 			_, inJob, _ := bytes.Cut(c.Key, []byte{0})
-			return bytes.HasPrefix(inJob, []byte{byte(ActiveList)})
+			return bytes.HasPrefix(inJob, []byte{byte(ActiveList)}) || (queues && bytes.HasPrefix(inJob, []byte{byte(LineList)}))
 		case prefixExecutions:
-			return activeForExecutions.Value(c.Key[len(kind):]) != nil || hasLock(c.Value)
+			return activeForExecutions.Value(c.Key[len(kind):]) != nil || endsSoon(c.Value)
 		case prefixPayloads:
-			return activeForPayloads.Value(c.Key[len(kind):]) != nil || hasLock(executions.Value(c.Key[len(kind):]))
+			return activeForPayloads.Value(c.Key[len(kind):]) != nil || endsSoon(executions.Value(c.Key[len(kind):]))
 		}
 		return false
 	}

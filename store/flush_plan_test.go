@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
@@ -139,6 +140,42 @@ func TestAttemptWithLockIsDeferred(t *testing.T) {
 	})
 }
 
+// The items in a line stay in memory for one flush, unless memory is scarce.
+func TestLineIsDeferred(t *testing.T) {
+	for _, keepsQueues := range []bool{true, false} {
+		withDeferring(t, func(t *testing.T, h *deferring) {
+			h.gen.pending.KeepsQueues = keepsQueues
+			inLine := Member{Group: GroupID{Job: "j"}, List: LineList, Position: 1, Exec: "x"}
+			timed := Member{Group: GroupID{Job: "j"}, List: TimedList, Position: 2, Exec: "y"}
+			change(t, h.Store, func(tx *Tx) error {
+				return errors.Join(
+					tx.PutExecution("j", "x", &Execution{Status: Status_STATUS_PENDING, Wait: Wait_WAIT_TURN}), tx.PutPayload("j", "x", []byte("p")),
+					tx.InsertMember(inLine), tx.InsertMember(timed), tx.PutResults(1, &Answers{}))
+			})
+			flush(t, h.Store)
+			for _, key := range [][]byte{executionKey("j", "x"), payloadKey("j", "x"), appendMemberKey(nil, inLine), resultKey(1)} {
+				if h.inBadger(key) == keepsQueues {
+					t.Errorf("%q is in Badger: %v, with KeepsQueues %v", key, h.inBadger(key), keepsQueues)
+				}
+			}
+			if !h.inBadger(appendMemberKey(nil, timed)) {
+				t.Error("a member that waits for its time is deferred")
+			}
+			h.checkClose()
+		})
+	}
+}
+
+func TestTightStoreKeepsNoQueues(t *testing.T) {
+	for tight, want := range map[bool]bool{true: false, false: container.IsRoomy()} {
+		if got := open(t, Options{InMemory: true, NoCompaction: true, tight: tight}).gen.pending.KeepsQueues; got != want {
+			t.Errorf("tight %v: KeepsQueues is %v", tight, got)
+		}
+	}
+}
+
+func payloadKey(job, exec string) []byte { return records{}.tempKey(prefixPayloads, job, exec) }
+
 func TestDeferForOneFlush(t *testing.T) {
 	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.round(1)
@@ -185,7 +222,7 @@ func TestDeferLimit(t *testing.T) {
 		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%02d", n)), Value: value})
 	}
 	p := &flushPlan{merged: memory.NewLayer(changes, &Applied{})}
-	p.deferShortLived(nil)
+	p.deferShortLived(nil, shortLivedIn(p.merged, false))
 	if len(p.deferred.Changes) != 15 || len(p.toBadger) != 5 {
 		t.Errorf("of 20 records above 1 MiB, %d are deferred and %d written", len(p.deferred.Changes), len(p.toBadger))
 	}
@@ -194,7 +231,8 @@ func TestDeferLimit(t *testing.T) {
 	for n := range maxDeferredChanges + 2 {
 		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%07d", n)), Value: value[:1], Existed: n == 0})
 	}
-	isDeferred, count := chooseDeferred(memory.NewLayer(changes, &Applied{}), nil)
+	layer := memory.NewLayer(changes, &Applied{})
+	isDeferred, count := chooseDeferred(layer, nil, shortLivedIn(layer, false))
 	if count != maxDeferredChanges || isDeferred[0] {
 		t.Errorf("of %d small records, %d are deferred; one that Badger has: %v", len(changes), count, isDeferred[0])
 	}

@@ -79,6 +79,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 		writing: newChannelLock(), readersGone: make(chan struct{}), gotWork: time.Now(),
 	}
 	g.pending = memory.NewPending(g.openTables, readApplied)
+	g.pending.KeepsQueues = !o.tight
 	if o.SmallCache {
 		g.txCache.rotateSize = smallCacheRotateSize
 	}

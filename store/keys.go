@@ -118,11 +118,6 @@ func activeKey(job, exec string) []byte {
 	return append(jobPrefix(prefixActive, job), exec...)
 }
 
-// payloadKey returns the key payloads/{job}/{exec}.
-func payloadKey(job, exec string) []byte {
-	return append(jobPrefix(prefixPayloads, job), exec...)
-}
-
 // triggerKey returns the key keys/{job}/{key}, for the idempotency key of a trigger.
 func triggerKey(job, key string) []byte {
 	return append(jobPrefix(prefixTriggers, job), key...)

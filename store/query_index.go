@@ -105,6 +105,7 @@ func appendNamePrefix(key []byte, kind NameKind, name []byte) []byte {
 type indexedExecution struct {
 	exists     bool
 	set        setID
+	wait       Wait
 	due, delay int64
 	token      uint64 // only in setLocks
 	key, group []byte
@@ -147,7 +148,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		// Stop early if possible: only unfinished executions have locks and kinds.
 		return num < executionGroup || Wait(wait) != Wait_WAIT_NONE
 	})
-	x.cell = counted.cell(Wait(wait))
+	x.wait = Wait(wait)
+	x.cell = counted.cell(x.wait)
 	const room = 32 // for times and separators
 	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
 		x.key = nil
@@ -164,7 +166,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	case Status(status) != Status_STATUS_PENDING:
 		x.delay = int64(endedAt) - x.due
 		x.set = endedSet(Status(status), classOf(x.delay, dismissed))
-	case Wait(wait) == Wait_WAIT_ASSIGNED:
+	case x.wait == Wait_WAIT_ASSIGNED:
 		x.set = setAssigned
 	case setbacks > 0:
 		x.set = setRetrying

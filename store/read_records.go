@@ -129,7 +129,7 @@ func (r records) TriggerKey(job, key string) (*Reference, error) {
 
 // Payload reads payloads/{job}/{exec}.
 func (r records) Payload(job, exec string) (*Payload, error) {
-	return read[Payload](r.src, payloadKey(job, exec))
+	return read[Payload](r.src, r.tempKey(prefixPayloads, job, exec))
 }
 
 // Jobs calls fn with each job in the order of IDs, starting at from.

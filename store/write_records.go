@@ -166,11 +166,13 @@ func (t *Tx) DeleteTriggerKey(job, key string) error { return t.Delete(triggerKe
 
 // PutPayload writes payloads/{job}/{exec}.
 func (t *Tx) PutPayload(job, exec string, data []byte) error {
-	return t.Put(payloadKey(job, exec), &Payload{Data: data})
+	return t.Put(t.tempKey(prefixPayloads, job, exec), &Payload{Data: data})
 }
 
 // DeletePayload removes payloads/{job}/{exec}.
-func (t *Tx) DeletePayload(job, exec string) error { return t.Delete(payloadKey(job, exec)) }
+func (t *Tx) DeletePayload(job, exec string) error {
+	return t.Delete(t.tempKey(prefixPayloads, job, exec))
+}
 
 // PutResults writes results/{index}: the results of a log entry's commands, to answer repeated ones.
 func (t *Tx) PutResults(index uint64, a *Answers) error { return t.Put(resultKey(index), a) }

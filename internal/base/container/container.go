@@ -27,6 +27,9 @@ const unlimited = math.MaxInt64
 
 var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 
+// IsRoomy reports whether this process has enough memory to spend some on speed.
+func IsRoomy() bool { return memory() >= roomy }
+
 // IsSmall reports whether this process is in a container in which Badger needs smaller buffers.
 func IsSmall() bool { return memory() < small }
 

@@ -25,13 +25,6 @@ func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
 // IsLarge reports whether the change writes a large value.
 func (c *Change) IsLarge() bool { return valuefile.IsLarge(c.Key, len(c.Value)) }
 
-// itemKinds are the kinds of records that only triggers and the runs of groups have.
-var itemKinds = [][]byte{[]byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
-
-// itemRecordBytes is what a record of these kinds counts toward FlushItemBytes. It also stands for the other
-// records of its trigger.
-const itemRecordBytes = 400
-
 // SizeOf returns how many bytes Badger counts for changes.
 func SizeOf(changes []Change) (size int) {
 	for i := range changes {
@@ -43,10 +36,11 @@ func SizeOf(changes []Change) (size int) {
 // Layer is what some consecutive commits did: the newest change of each record, in key order. It
 // never changes.
 type Layer struct {
-	Changes   []Change
-	Size      int             // of keys and values, with what Badger adds
-	ItemBytes int             // see FlushItemBytes
-	Applied   *record.Applied // of the newest commit
+	Changes []Change
+	Size    int             // of keys and values, with what Badger adds
+	Applied *record.Applied // of the newest commit
+
+	items itemLoad
 
 	lastJob []byte // the greatest key below jobsEnd, nil if there is none
 }
@@ -59,25 +53,24 @@ func NewLayer(changes []Change, applied *record.Applied) *Layer {
 		c := &changes[i]
 		l.Size += c.Size()
 		if c.IsLarge() {
-			l.ItemBytes += len(c.Value)
+			l.items.largeBytes += len(c.Value)
 		}
 	}
 	for _, kind := range itemKinds {
-		l.ItemBytes += l.count(kind) * itemRecordBytes
+		l.items.count(l.ofKind(kind))
 	}
 	// The runs of groups are a backlog only if they pass through a queue.
-	queuedRuns := min(l.count([]byte("groupschedules/")), l.count([]byte("waiting/")))
-	l.ItemBytes += queuedRuns * itemRecordBytes
+	l.items.written += min(len(l.ofKind([]byte("groupschedules/"))), len(l.ofKind([]byte("waiting/"))))
 	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key
 	}
 	return l
 }
 
-// count returns how many records of a kind the layer changes.
-func (l *Layer) count(kind []byte) int {
+// ofKind returns the changes to the records of a kind.
+func (l *Layer) ofKind(kind []byte) []Change {
 	from := l.Changes[l.lowerBound(kind):]
-	return sort.Search(len(from), func(i int) bool { return !bytes.HasPrefix(from[i].Key, kind) })
+	return from[:sort.Search(len(from), func(i int) bool { return !bytes.HasPrefix(from[i].Key, kind) })]
 }
 
 // lowerBound returns the index of the first change whose key is not below key.

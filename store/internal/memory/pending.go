@@ -19,10 +19,6 @@ const (
 	FlushBytes   = 16 << 20
 )
 
-// FlushItemBytes is how many bytes of large values and of triggers make a flush due. A crowd changes the same
-// records again and again, so it gains from rare flushes. A backlog does not, and would only fill the memory.
-const FlushItemBytes = 4 << 20
-
 // badgerState is Badger's state after the newest flush, which all views share.
 type badgerState struct {
 	tables  *Tables
@@ -39,6 +35,9 @@ type badgerState struct {
 // in between is never written. After a crash the state lacks the pending commits, and the log has
 // them.
 type Pending struct {
+	// KeepsQueues spends memory on keeping the waiting items of a busy queue out of Badger. Set it before the first commit.
+	KeepsQueues bool
+
 	openTables  func() *Tables
 	readApplied func(*Tables) (*record.Applied, error)
 
@@ -247,14 +246,6 @@ func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return reachesFlushSizeTimes(p.flushThresholdMultiplier(), p.changes, p.bytes) || p.itemBytes() >= FlushItemBytes
-}
-
-// itemBytes returns the size of the large values and triggers that no flush has taken yet. Call it with p.mu locked.
-func (p *Pending) itemBytes() (sum int) {
-	for _, l := range p.awaitingFlush {
-		sum += l.ItemBytes
-	}
-	return sum
 }
 
 // flushThresholdMultiplier scales the backlog at which a flush starts (FlushChanges or FlushBytes). The

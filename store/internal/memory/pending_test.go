@@ -132,6 +132,37 @@ func TestViewsUseMerged(t *testing.T) {
 	}
 }
 
+func TestBusyQueueIsFlushedLikeCrowd(t *testing.T) {
+	const many = FlushItemBytes/itemRecordBytes + 1
+	for name, c := range map[string]struct {
+		keepsQueues      bool
+		written, deleted int
+		isDue            bool
+	}{
+		"steady":               {true, many, many, false},
+		"steady, little room":  {false, many / 2, many/2 + 1, true},
+		"growing":              {true, 2 * many, many, true},
+		"growing slowly":       {true, 2*many - 1, many, false},
+		"shrinking":            {true, 0, many, true},
+		"shrinking, less room": {false, 0, many, true},
+	} {
+		p := NewPending(nil, nil)
+		p.KeepsQueues = c.keepsQueues
+		var written, deleted []Change
+		for i := range c.deleted {
+			deleted = append(deleted, Change{Key: fmt.Appendf(nil, "payloads/a%06d", i), Existed: true})
+		}
+		for i := range c.written {
+			written = append(written, Change{Key: fmt.Appendf(nil, "payloads/b%06d", i), Value: []byte("small")})
+		}
+		p.Add(NewLayer(deleted, &record.Applied{}))
+		p.Add(NewLayer(written, &record.Applied{}))
+		if p.IsDue() != c.isDue {
+			t.Errorf("%s: a flush is due: %v", name, p.IsDue())
+		}
+	}
+}
+
 func TestBacklogIsFlushedSoonerThanCrowd(t *testing.T) {
 	for kinds, want := range map[string]bool{
 		"keys/": true, "later/": true, "members/": true, "payloads/": true, "groupschedules/ waiting/": true,
