@@ -12,9 +12,9 @@ const (
 	// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
 	// adds few entries.
 	splitMin = 512
-	// partsMax is the most parts of a batch. It equals the number of log entries that the proposer keeps in
-	// flight.
-	partsMax = 4
+	// partsMax is the most parts of a batch. So each part of the largest batch fits into one log entry, and waits
+	// only once behind the callers.
+	partsMax = 8
 )
 
 // commitInParts commits a large batch of results as several parts at the same time. The log then syncs one part
@@ -22,7 +22,7 @@ const (
 // share of the log than the results get. Otherwise the nodes would fill up, and all further work would pass
 // through a queue. It returns false when the scheduler closes.
 func (r *results) commitInParts(batch []*raftfsm.Command) bool {
-	parts := splitByJob(batch)
+	parts := split(batch)
 	if len(parts) == 1 || r.orderAcrossJobsMatters() {
 		return r.commit(batch)
 	}
@@ -48,15 +48,31 @@ func (r *results) orderAcrossJobsMatters() (matters bool) {
 	return matters || err != nil
 }
 
-// splitByJob divides a batch into parts, none of them empty. The results of a job stay in one part, in their order.
-// There is only one part if the batch is small, or has other commands than results.
-func splitByJob(batch []*raftfsm.Command) [][]*raftfsm.Command {
-	parts := make([][]*raftfsm.Command, min(2*len(batch)/splitMin, partsMax))
-	// Other commands depend on the order: for example, a lock must be released after the results before it.
-	isOtherCommand := func(c *raftfsm.Command) bool { return c.GetFinish() == nil }
-	if len(parts) < 2 || slices.ContainsFunc(batch, isOtherCommand) {
+// split divides a batch into parts that may be committed in any order. None of them is empty.
+func split(batch []*raftfsm.Command) [][]*raftfsm.Command {
+	count := min(2*len(batch)/splitMin, partsMax)
+	switch {
+	case count < 2 || slices.ContainsFunc(batch, isOtherCommand):
 		return [][]*raftfsm.Command{batch}
+	case slices.ContainsFunc(batch, hasPlaceInItsJob):
+		return splitByJob(batch, count)
 	}
+	return slices.Collect(slices.Chunk(batch, (len(batch)+count-1)/count))
+}
+
+// isOtherCommand reports whether a command is no result. It then depends on the order of all commands: for example, a lock
+// must be released after the results before it.
+func isOtherCommand(c *raftfsm.Command) bool { return c.GetFinish() == nil }
+
+// hasPlaceInItsJob reports whether the order of a result among those of its job matters. A job counts failures in a row,
+// and a call ends with the last of its items.
+func hasPlaceInItsJob(c *raftfsm.Command) bool {
+	return c.GetFinish().Status != store.Status_STATUS_SUCCEEDED || c.GetFinish().CallSize > 0
+}
+
+// splitByJob divides results into at most count parts. The results of a job stay in one part, in their order.
+func splitByJob(batch []*raftfsm.Command, count int) [][]*raftfsm.Command {
+	parts := make([][]*raftfsm.Command, count)
 	resultsOf := make(map[string]int, len(batch))
 	for _, c := range batch {
 		resultsOf[c.GetFinish().Job]++

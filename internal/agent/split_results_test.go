@@ -24,7 +24,7 @@ func randomResults(n, jobs int) []*raftfsm.Command {
 func TestSplitKeepsTheOrderOfEachJob(t *testing.T) {
 	for _, jobs := range []int{2, 7, 5_000} {
 		batch := randomResults(batchMax, jobs)
-		parts := splitByJob(batch)
+		parts := split(batch)
 		if want := min(jobs, partsMax); len(parts) != want || len(slices.Concat(parts...)) != len(batch) {
 			t.Fatalf("%d jobs: %d results are split into %d parts with %d", jobs, len(batch), len(parts), len(slices.Concat(parts...)))
 		}
@@ -44,14 +44,43 @@ func TestSplitKeepsTheOrderOfEachJob(t *testing.T) {
 	}
 }
 
+// successes returns n successes of one job.
+func successes(n int) []*raftfsm.Command {
+	batch := randomResults(n, 1)
+	for _, c := range batch {
+		c.GetFinish().Status = store.Status_STATUS_SUCCEEDED
+	}
+	return batch
+}
+
+// A part that needed two log entries would wait twice behind the callers, who would then outrun the handlers.
+func TestSuccessesOfOneJobAreSplitIntoEntries(t *testing.T) {
+	for _, n := range []int{splitMin, 3*splitMin - 1, batchMax} {
+		batch := successes(n)
+		parts := split(batch)
+		if len(parts) < 2 || !slices.Equal(slices.Concat(parts...), batch) {
+			t.Fatalf("%d successes are split into %d parts with %d", n, len(parts), len(slices.Concat(parts...)))
+		}
+		for _, part := range parts {
+			if len(part) > splitMin {
+				t.Errorf("of %d successes, a part has %d", n, len(part))
+			}
+		}
+	}
+}
+
 func TestBatchesThatStayWhole(t *testing.T) {
 	release := &raftfsm.Command{Body: &raftfsm.Command_Release{Release: &raftfsm.Release{}}}
+	itemOfCall := successes(1)[0]
+	itemOfCall.GetFinish().CallSize = 2
 	for name, batch := range map[string][]*raftfsm.Command{
 		"small":              randomResults(splitMin-1, 10),
 		"one job":            randomResults(splitMin, 1),
-		"a lock is released": append(randomResults(splitMin, 10), release),
+		"a lock is released": append(successes(splitMin), release),
+		"a failure":          append(successes(splitMin), randomResults(1, 1)...),
+		"an item of a call":  append(successes(splitMin), itemOfCall),
 	} {
-		if parts := splitByJob(batch); len(parts) != 1 || !slices.Equal(parts[0], batch) {
+		if parts := split(batch); len(parts) != 1 || !slices.Equal(parts[0], batch) {
 			t.Errorf("%s: %d results are split into %d parts", name, len(batch), len(parts))
 		}
 	}
