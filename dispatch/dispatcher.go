@@ -434,9 +434,11 @@ func (d *Dispatcher) startWhenDue() {
 	defer timer.Stop()
 	precise := newPreciseTimer() // covers the last millisecond, where Go's timers may be late
 	defer precise.close()
+	collector := newEarlyCollector()
+	defer collector.running.Wait()
 	var dueSince time.Time
 	for {
-		nextDue, leftOver := d.startDue()
+		nextDue, dueThen, leftOver := d.startDue()
 		if !leftOver {
 			dueSince = time.Time{}
 		} else if dueSince.IsZero() {
@@ -448,7 +450,7 @@ func (d *Dispatcher) startWhenDue() {
 			sleep = paceCheck
 		}
 		if !nextDue.IsZero() {
-			sleep = min(precise.untilNextStep(nextDue), sleep)
+			sleep = min(precise.untilNextStep(nextDue), collector.prepare(dueThen, nextDue, time.Now()), sleep)
 		}
 		var fired <-chan time.Time
 		if leftOver || !nextDue.IsZero() {
@@ -467,24 +469,23 @@ func (d *Dispatcher) startWhenDue() {
 }
 
 // startDue has the attempts started whose time has come. next is when to call it again, zero if no attempt
-// waits for its time. leftOver reports whether attempts from an earlier call have yet to start.
+// waits for its time, and dueThen how many start then. leftOver reports whether attempts from an earlier call have yet to start.
 //
 // While the node is stopping, or Config.Wait asks for it, due attempts stay where they are.
-func (d *Dispatcher) startDue() (next time.Time, leftOver bool) {
+func (d *Dispatcher) startDue() (next time.Time, dueThen int, leftOver bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
 	first := d.waiting.first()
 	if anyDue := d.due.size > 0 || (first != nil && first.due(now)); anyDue && d.mustWait() {
-		return now.Add(waitCheck), false
+		return now.Add(waitCheck), 0, false
 	}
 	leftOver = d.due.size > 0 && d.pacer.readLoad != nil
 	d.queueDueLocked(now)
 	d.polling = leftOver
 	d.addStartersLocked(1)
-	first = d.waiting.first()
-	if first != nil {
-		next = first.monotonicStart
+	if first = d.waiting.first(); first != nil {
+		return first.monotonicStart, first.remaining, leftOver
 	}
-	return next, leftOver
+	return time.Time{}, 0, leftOver
 }
