@@ -30,6 +30,7 @@ type payloadSource struct {
 	attempt    *dispatch.Attempt
 	isGroupRun bool
 	isOwn      bool   // the execution has a payload of its own
+	small      []byte // that payload, if it has come with the assignment
 	sharedKey  string // of the payload of its group's schedule; "" if it is no run of one
 	jobVersion uint64 // of the job whose payload is large; 0 if the attempt has it already
 	loadsMore  bool   // a checkpoint, parents or a failure are read later, and their reader sets the claim's size
@@ -47,6 +48,9 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	switch {
 	case source.isOwn:
 		size = ItemPayloadMax
+		if !source.isGroupRun { // load reads the group's schedule anyway
+			source.small = as.Payload
+		}
 	case source.isGroupRun:
 		size = dataMax
 		source.sharedKey = store.PayloadKeyOf(as.Exec, as.Execution)
@@ -86,9 +90,22 @@ func (a *Agent) newClaim(at *dispatch.Attempt, as raftfsm.Assignment, size int) 
 	return &payloadmem.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size}
 }
 
-// load returns a copy of the payload. If the state cannot be read, it stops the node, which would otherwise get the
+// load returns the attempt's own copy of the payload. If the state cannot be read, it stops the node, which would otherwise get the
 // attempt again and again.
 func (s payloadSource) load() (payload []byte, err error) {
+	if payload = s.small; payload == nil {
+		payload, err = s.readState()
+	}
+	switch {
+	case err == nil && !s.loadsMore:
+		payloadmem.ClaimOf(s.attempt).SetSize(len(payload))
+	case err != nil && !errors.Is(err, errOutdated) && !errors.Is(err, store.ErrClosed):
+		s.agent.node.StopUnreadable(err)
+	}
+	return payload, err
+}
+
+func (s payloadSource) readState() (payload []byte, err error) {
 	err = s.agent.node.Store().View(func(r *store.Reader) (err error) {
 		if s.isGroupRun {
 			g, err := r.GroupScheduleWithEnd(s.attempt.Job, s.attempt.Group)
@@ -100,12 +117,6 @@ func (s payloadSource) load() (payload []byte, err error) {
 		payload, err = s.read(r)
 		return err
 	})
-	switch {
-	case err == nil && !s.loadsMore:
-		payloadmem.ClaimOf(s.attempt).SetSize(len(payload))
-	case err != nil && !errors.Is(err, errOutdated) && !errors.Is(err, store.ErrClosed):
-		s.agent.node.StopUnreadable(err)
-	}
 	return payload, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/base/payloadmem"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -64,6 +65,19 @@ func TestScheduleAfterAChange(t *testing.T) {
 		retry := &dispatch.Attempt{ID: store.JoinID("j", exec), Number: 2}
 		if err := st.View(func(r *store.Reader) error { return checkSchedule(r, retry) }); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", exec, err, want)
+		}
+	}
+}
+
+// A payload that has come with its assignment needs no state. A run of a group reads its schedule anyway.
+func TestPayloadOfAssignment(t *testing.T) {
+	a := agentWithLoad(t, 1, 1)
+	for origin, want := range map[store.Origin]string{store.Origin_ORIGIN_TRIGGER: "small", store.Origin_ORIGIN_SCHEDULE: ""} {
+		at := &dispatch.Attempt{ID: store.JoinID("unknown", "x"), Tag: &attemptState{}}
+		x := &store.Execution{HasPayload: true, Origin: origin, Group: "g"}
+		a.arrangePayload(at, raftfsm.Assignment{Execution: x, Record: &store.Job{Definition: &store.Definition{}}, Payload: []byte("small")})
+		if got, err := payloadmem.ClaimOf(at).Load(); string(got) != want || errors.Is(err, errOutdated) != (want == "") {
+			t.Errorf("%v: got %q, %v", origin, got, err)
 		}
 	}
 }

@@ -48,13 +48,13 @@ type DueEntry struct {
 	Definition *store.Definition
 }
 
-// Assignment gives an execution's next attempt to a node. The node reads the payload when the attempt starts.
+// Assignment gives an execution's next attempt to a node.
 type Assignment struct {
 	Job       string
 	Exec      string
 	Execution *store.Execution
 	Record    *store.Job
-	Payload   []byte // set only by ReadAssignment
+	Payload   []byte // if it is nil, the node reads the payload when the attempt starts
 }
 
 // ReadAssignment reads from the state what a node has to know to run an execution's current

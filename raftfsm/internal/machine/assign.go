@@ -170,7 +170,11 @@ func (e *entry) beginAttempt(job *jobState, exec string, x *store.Execution, nod
 	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
 	}
-	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record})
+	payload, err := e.payloadForAssignment(job.id, exec, x)
+	if err != nil {
+		return err
+	}
+	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record, Payload: payload})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
 	return e.putOnNode(job, exec, x, node, exclusive)
 }

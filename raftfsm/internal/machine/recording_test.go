@@ -71,7 +71,11 @@ func (d *digester) next(data []byte) (sums digest, err error) {
 		return d.st.View(func(after *store.Reader) error {
 			var payloads [][]byte
 			for _, a := range d.eff.Assigned {
-				payloads = append(payloads, assignedPayload(a, before, after, data))
+				payload := assignedPayload(a, before, after, data)
+				if a.Payload != nil && !bytes.Equal(a.Payload, payload) {
+					return fmt.Errorf("%s:%s is assigned with the payload %q, and has %q", a.Job, a.Exec, a.Payload, payload)
+				}
+				payloads = append(payloads, payload)
 			}
 			sums = digestOf(d.st.Applied(), results[0], d.eff, payloads)
 			return nil

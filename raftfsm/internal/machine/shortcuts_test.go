@@ -101,7 +101,7 @@ func TestLoneGroupMeetsWhatAQueueChecks(t *testing.T) {
 // A step is a read or a write of a record.
 func TestStepsOfAnItemInABacklog(t *testing.T) {
 	t.Parallel()
-	const slots, most = 200, 13
+	const slots, most = 200, 14
 	b := newBacklog(t, command.Level, &store.Definition{Handler: "m", Parallel: slots})
 	b.commit(announced("b", slots, "m"))
 	b.trigger(3*slots, &command.Trigger{HasPayload: true, Payload: []byte("{}")})
@@ -111,6 +111,23 @@ func TestStepsOfAnItemInABacklog(t *testing.T) {
 	b.applyBounded("results", tx, eff, b.finishes(store.Status_STATUS_SUCCEEDED))
 	if len(eff.Assigned) != slots || tx.Steps()/slots > most {
 		t.Errorf("%d items end and %d start in %d steps each", slots, len(eff.Assigned), tx.Steps()/slots)
+	}
+}
+
+func TestSmallPayloadComesWithItsAssignment(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "m", Parallel: 2 * unreadAfterLarge})
+	b.commit(announced("b", 2*unreadAfterLarge, "m"))
+	carried := func(size int) int {
+		b.trigger(1, &command.Trigger{HasPayload: true, Payload: make([]byte, size)})
+		return len(b.last.Assigned[0].Payload)
+	}
+	if small, large := carried(assignedPayloadMax), carried(assignedPayloadMax+1); small != assignedPayloadMax || large != 0 {
+		t.Fatalf("%d bytes of the small payload come along, and %d of the large one", small, large)
+	}
+	b.trigger(unreadAfterLarge-1, &command.Trigger{HasPayload: true, Payload: []byte("x")})
+	if soon, later := carried(1), carried(1); soon != 0 || later != 1 {
+		t.Errorf("after the large one, %d bytes come along, and later %d", soon, later)
 	}
 }
 
