@@ -255,6 +255,7 @@ func (e *entry) fillSlots() error {
 func (e *entry) startQueued() error {
 	for {
 		queueChangesBefore := e.queueChanges // an execution that leaves the queue for a node makes way for the next
+		changedBefore := e.changedExecutions
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
@@ -268,7 +269,8 @@ func (e *entry) startQueued() error {
 			return err
 		}
 		e.checkQueuesAgain = false
-		if err := e.assignQueuedExecutions(); err != nil {
+		settled := e.changedExecutions == changedBefore && e.queueChanges == queueChangesBefore && len(e.callQueues) == 0
+		if err := e.assignQueuedExecutions(settled); err != nil {
 			return err
 		}
 		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && len(e.callQueues) == 0 && e.queueChanges == queueChangesBefore
@@ -279,8 +281,9 @@ func (e *entry) startQueued() error {
 }
 
 // assignQueuedExecutions gives free capacity on nodes to queued executions, in the order of waiting time and
-// priority. If the entry reaches its limit, the next entry does the rest.
-func (e *entry) assignQueuedExecutions() error {
+// priority. If the entry reaches its limit, the next entry does the rest. settled says that no further execution is on
+// its way to these queues.
+func (e *entry) assignQueuedExecutions(settled bool) error {
 	if len(e.m.waitingForNode) == 0 {
 		return nil
 	}
@@ -288,18 +291,18 @@ func (e *entry) assignQueuedExecutions() error {
 	if err != nil {
 		return err
 	}
-	return e.assignFromQueues(queues)
+	return e.assignFromQueues(queues, settled)
 }
 
-// assignFromQueues is assignQueuedExecutions for some of the queues.
-func (e *entry) assignFromQueues(queues []string) error {
+// assignFromQueues is assignQueuedExecutions for some of the queues. complete says that no execution outside them may start.
+func (e *entry) assignFromQueues(queues []string, complete bool) error {
 	heads, err := e.firstInQueues(queues)
 	if err != nil {
 		return err
 	}
 	e.growEventBuffer(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
-	alone := e.isAlone(heads)
+	alone := complete && e.isAlone(heads)
 	for _, w := range heads {
 		if e.atWorkLimit() {
 			e.continueInNextEntry()

@@ -455,7 +455,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	}
 	err = e.stopWaitingInGroup(job, g, next.exec, next.x)
 	if err == nil && list == store.LineList {
-		e.unlisted = ledgerKey{job.id, next.exec}
+		e.unlisted = ledgerKey{job.id, next.exec} // the active index leaves out the line
 		err = e.activateInGroup(job, g, next.exec, next.x)
 	}
 	if err != nil {

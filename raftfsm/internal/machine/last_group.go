@@ -35,7 +35,7 @@ func (e *entry) keepsGroup(id store.GroupID) bool {
 
 // putGroup writes the record of a group.
 func (e *entry) putGroup(g groupState) error {
-	mayKeep := e.takesShortcuts && len(g.Calls) == 0
+	mayKeep := e.takesShortcuts && g.size() > 1 && len(g.Calls) == 0 // the next command is rarely about a group of one
 	if mayKeep && e.keepsGroup(g.id) {
 		e.lastGroup = lastGroup{id: g.id, record: copyGroup(g.Group), unsaved: true}
 		return nil

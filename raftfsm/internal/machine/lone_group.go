@@ -29,7 +29,7 @@ func (e *entry) nodeForLoneGroup(job *jobState, x *store.Execution) string {
 	switch {
 	case job.lone == nil || job.lone.id != groupOf(job, x) || e.atWorkLimit() || e.hasLeftWork():
 		return ""
-	case def.ConcurrencyKey != "" || def.Batch != nil: // these have further queues
+	case def.ConcurrencyKey != "" || def.Batch != nil || e.m.waitsForCalls(job.id): // these have further queues
 		return ""
 	case encodeNodeNeeds(def, x) != job.lone.class: // others may wait for such a node
 		return ""

@@ -39,7 +39,7 @@ func (e *entry) advanceUrgentQueues(key string) error {
 			urgent = append(urgent, queue)
 		}
 	}
-	return e.assignFromQueues(urgent)
+	return e.assignFromQueues(urgent, false)
 }
 
 // refillKey brings the next execution of an urgent job to a key, after one has left it. A group has only one

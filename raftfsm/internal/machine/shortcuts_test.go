@@ -80,6 +80,20 @@ func TestLoneGroupMeetsWhatAQueueChecks(t *testing.T) {
 		"a batch":        edit(func(def *store.Definition) { def.Batch = &store.Batch{Size: 2} }),
 		"a lower limit":  edit(func(def *store.Definition) { def.Parallel = 2 }),
 		"a second node":  func(b *backlog) { b.commit(announced("b", 3, "h")) },
+		"a missed deadline releases urgent work": func(b *backlog) {
+			one := func(job string) {
+				b.add(1, func(exec string) *command.Command { return triggerCommand(&command.Trigger{Job: job, Execution: exec}) })
+			}
+			b.putNow("holder", &store.Definition{Handler: "k", ConcurrencyKey: "x", ConcurrencyLimit: 1, Priority: 10})
+			b.putNow("k", &store.Definition{Handler: "k", ConcurrencyKey: "x", ConcurrencyLimit: 1, Overlap: oneByOne, StartDeadline: minute, Priority: 10})
+			one("holder")
+			b.trigger(10, &command.Trigger{})
+			b.finish(store.Status_STATUS_SUCCEEDED)
+			one("k")
+			b.now += 50 * second
+			one("k")
+			b.now += 11 * second
+		},
 		"the work limit": func(b *backlog) {
 			b.trigger(workMax+10, &command.Trigger{})
 			b.commit(b.edit(func(def *store.Definition) { def.Parallel = 2 * workMax }), announced("b", 2*workMax, "h"))
@@ -98,19 +112,22 @@ func TestLoneGroupMeetsWhatAQueueChecks(t *testing.T) {
 	}
 }
 
-// A step is a read or a write of a record.
+// A step is a read or a write of a record. The case without shortcuts shows that the tests above compare two ways.
 func TestStepsOfAnItemInABacklog(t *testing.T) {
 	t.Parallel()
 	const slots, most = 200, 14
-	b := newBacklog(t, command.Level, &store.Definition{Handler: "m", Parallel: slots})
-	b.commit(announced("b", slots, "m"))
-	b.trigger(3*slots, &command.Trigger{HasPayload: true, Payload: []byte("{}")})
-	tx := b.f.st.Begin()
-	defer tx.Discard()
-	eff := &command.Effects{}
-	b.applyBounded("results", tx, eff, b.finishes(store.Status_STATUS_SUCCEEDED))
-	if len(eff.Assigned) != slots || tx.Steps()/slots > most {
-		t.Errorf("%d items end and %d start in %d steps each", slots, len(eff.Assigned), tx.Steps()/slots)
+	for _, takesShortcuts := range []bool{true, false} {
+		b := newBacklog(t, command.Level, &store.Definition{Handler: "m", Parallel: slots})
+		b.f.takesNoShortcuts = !takesShortcuts
+		b.commit(announced("b", slots, "m"))
+		b.trigger(3*slots, &command.Trigger{HasPayload: true, Payload: []byte("{}")})
+		tx := b.f.st.Begin()
+		eff := &command.Effects{}
+		b.applyBounded("results", tx, eff, b.finishes(store.Status_STATUS_SUCCEEDED))
+		if steps := tx.Steps() / slots; len(eff.Assigned) != slots || (steps <= most) != takesShortcuts {
+			t.Errorf("with shortcuts %v: %d items end and %d start in %d steps each", takesShortcuts, slots, len(eff.Assigned), steps)
+		}
+		tx.Discard()
 	}
 }
 
