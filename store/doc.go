@@ -33,6 +33,7 @@
 // A large flush defers up to 16 MiB of new records of unfinished executions: they stay in the
 // redo file and in memory, because most of them are deleted or rewritten before the next flush. That
 // flush writes the rest of them. So does Close, and the store after three seconds without a commit.
+// With less than 1 GiB of memory, it defers no items that wait in a line.
 //
 // The records of a backup take a shorter way: [Tx.Stage] keeps them in compressed blocks, and the commit after
 // [Tx.Unpack] switches to a generation whose tables were written from these blocks. The blocks of

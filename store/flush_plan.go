@@ -104,8 +104,7 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer, isShortLived func(memo
 }
 
 // shortLivedIn returns a function that reports whether a change of a layer belongs to an active execution. With
-// queues, so do the items in a line, and the answers to their triggers. Call it in ascending order of keys. A wrong
-// answer costs only time.
+// queues, so do the items in a line. Call it in ascending order of keys. A wrong answer costs only time.
 func shortLivedIn(l *memory.Layer, queues bool) func(memory.Change) bool {
 	// An execution is active if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
 	// of record needs its own.
@@ -121,8 +120,6 @@ func shortLivedIn(l *memory.Layer, queues bool) func(memory.Change) bool {
 		switch string(kind) {
 		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
 			return true
-		case prefixResults:
-			return queues
 		case prefixMembers:
 			_, inJob, _ := bytes.Cut(c.Key, []byte{0})
 			return bytes.HasPrefix(inJob, []byte{byte(ActiveList)}) || (queues && bytes.HasPrefix(inJob, []byte{byte(LineList)}))

@@ -150,10 +150,10 @@ func TestLineIsDeferred(t *testing.T) {
 			change(t, h.Store, func(tx *Tx) error {
 				return errors.Join(
 					tx.PutExecution("j", "x", &Execution{Status: Status_STATUS_PENDING, Wait: Wait_WAIT_TURN}), tx.PutPayload("j", "x", []byte("p")),
-					tx.InsertMember(inLine), tx.InsertMember(timed), tx.PutResults(1, &Answers{}))
+					tx.InsertMember(inLine), tx.InsertMember(timed))
 			})
 			flush(t, h.Store)
-			for _, key := range [][]byte{executionKey("j", "x"), payloadKey("j", "x"), appendMemberKey(nil, inLine), resultKey(1)} {
+			for _, key := range [][]byte{executionKey("j", "x"), payloadKey("j", "x"), appendMemberKey(nil, inLine)} {
 				if h.inBadger(key) == keepsQueues {
 					t.Errorf("%q is in Badger: %v, with KeepsQueues %v", key, h.inBadger(key), keepsQueues)
 				}
@@ -166,10 +166,10 @@ func TestLineIsDeferred(t *testing.T) {
 	}
 }
 
-func TestTightStoreKeepsNoQueues(t *testing.T) {
-	for tight, want := range map[bool]bool{true: false, false: container.IsRoomy()} {
-		if got := open(t, Options{InMemory: true, NoCompaction: true, tight: tight}).gen.pending.KeepsQueues; got != want {
-			t.Errorf("tight %v: KeepsQueues is %v", tight, got)
+func TestOnlyRoomyStoreKeepsQueues(t *testing.T) {
+	for smallCache, want := range map[bool]bool{true: false, false: container.IsRoomy() && !Narrow} {
+		if got := open(t, Options{InMemory: true, NoCompaction: true, SmallCache: smallCache}).gen.pending.KeepsQueues; got != want {
+			t.Errorf("SmallCache %v: KeepsQueues is %v", smallCache, got)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/internal/base/container"
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -79,7 +80,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 		writing: newChannelLock(), readersGone: make(chan struct{}), gotWork: time.Now(),
 	}
 	g.pending = memory.NewPending(g.openTables, readApplied)
-	g.pending.KeepsQueues = !o.tight
+	g.pending.KeepsQueues = container.IsRoomy() && !Narrow && !o.SmallCache
 	if o.SmallCache {
 		g.txCache.rotateSize = smallCacheRotateSize
 	}

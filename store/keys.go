@@ -262,11 +262,16 @@ var timeText = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPaddin
 // ExecutionKey returns the key of an execution within its job: the due time, by which keys sort,
 // and then its origin. An execution has the same key on every node and in every attempt.
 func ExecutionKey(due int64, origin Origin, suffix string) string {
+	text := timeInKey(due)
+	return string(text[:]) + "-" + originLetter(origin) + suffix
+}
+
+// timeInKey returns the text with which the keys of a due time begin.
+func timeInKey(due int64) (text [13]byte) {
 	var b [8]byte
 	binary.BigEndian.PutUint64(b[:], orderedTime(due))
-	var text [13]byte
 	timeText.Encode(text[:], b[:])
-	return string(text[:]) + "-" + originLetter(origin) + suffix
+	return text
 }
 
 // ScheduledKey returns the key of a scheduled execution. The generation tells apart jobs that reuse an
@@ -322,9 +327,8 @@ func KeyIsOfFollower(exec string) bool {
 // KeyFloor returns a text that sorts before every key with this due time or a later one, and after
 // all others.
 func KeyFloor(due int64) string {
-	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], orderedTime(due))
-	return timeText.EncodeToString(b[:])
+	text := timeInKey(due)
+	return string(text[:])
 }
 
 // KeyDue returns the due time with which the key of an execution begins, false if the text is not such a

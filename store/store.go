@@ -92,8 +92,6 @@ type Options struct {
 	untested string
 	// lean trades speed and disk space for memory, in a small container or a test.
 	lean bool
-	// tight is set in a container that has no memory for the waiting items of a busy queue, or in a test.
-	tight bool
 	// mostTables replaces the result of the function of that name in tests.
 	mostTables int64
 	// hasLargeFloor is set on a large volume, where a compaction may be large, too; see GuardOptions.Floor.
@@ -181,9 +179,6 @@ func (o Options) withDefaults() Options {
 	}
 	if container.IsSmall() && !o.InMemory {
 		o.lean = true
-	}
-	if !container.IsRoomy() {
-		o.tight = true
 	}
 	if o.mostTables == 0 {
 		o.mostTables = mostTables(disk.MostOpenFiles())

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,8 +28,8 @@ const unlimited = math.MaxInt64
 
 var memory = sync.OnceValue(func() int64 { return readMemory(os.DirFS("/")) })
 
-// IsRoomy reports whether this process has enough memory to spend some on speed.
-func IsRoomy() bool { return memory() >= roomy }
+// IsRoomy reports whether this process has enough memory to spend some on speed, by its container and by Go's memory limit.
+func IsRoomy() bool { return min(memory(), debug.SetMemoryLimit(-1)) >= roomy }
 
 // IsSmall reports whether this process is in a container in which Badger needs smaller buffers.
 func IsSmall() bool { return memory() < small }

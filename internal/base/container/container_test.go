@@ -129,3 +129,19 @@ func TestSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestIsRoomy(t *testing.T) {
+	before := memory
+	t.Cleanup(func() { memory = before })
+	withDefaultCollector(t)
+	for _, c := range []struct {
+		container, limit int64
+		want             bool
+	}{{roomy, roomy, true}, {roomy - 1, unlimited, false}, {unlimited, roomy - 1, false}} {
+		memory = func() int64 { return c.container }
+		debug.SetMemoryLimit(c.limit)
+		if IsRoomy() != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}
