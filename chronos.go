@@ -333,7 +333,8 @@ type Scheduler struct {
 // In a container with less than 256 MiB of memory, New sets Go's soft memory limit to two thirds of that, and at
 // least 80 MiB, unless the program has its own GOMEMLIMIT or GOGC. The limit rises if the memory in use stays near it,
 // and it outlasts Close. From 256 MiB to below 1 GiB, Chronos sets no limit, but runs the collector if garbage is about to
-// fill the container while it writes.
+// fill the container while it writes. Shortly before thousands of runs are due together, it also begins a collection that
+// they would cause.
 //
 // [short lives]: https://github.com/chronos-go/chronos/blob/main/docs/limits.md#short-lives
 func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }

@@ -52,10 +52,10 @@ func readHeapUse() heapUse {
 	return heapUse{live: samples[0].Value.Uint64(), current: samples[1].Value.Uint64(), goal: samples[2].Value.Uint64()}
 }
 
-// collectsAfter reports whether Go may begin a collection once so many more bytes are allocated. It begins none in the
-// first 70 % of the way from the live heap to the goal.
-func (h heapUse) collectsAfter(bytes uint64) bool {
-	return h.current+bytes > h.live+(max(h.goal, h.live)-h.live)/10*7
+// gainsFromCollection reports whether allocating so many bytes may cause a collection, but would not after a quick one now.
+func (h heapUse) gainsFromCollection(bytes uint64) bool {
+	room := (max(h.goal, h.live) - h.live) / 10 * 7 // Go begins none in the first 70 % of the way to its goal
+	return h.live <= collectableMax && bytes <= room && h.current+bytes > h.live+room
 }
 
 // prepare begins a collection if it is time to, for so many attempts that start next, at start. It returns how long the
@@ -68,7 +68,7 @@ func (c *earlyCollector) prepare(attempts int, start, now time.Time) (sleep time
 		return left - collectionLead
 	case left > collectionLead/2: // a later one would not end in time
 		c.checkedFor = start
-		if h := c.readHeap(); h.live <= collectableMax && h.collectsAfter(uint64(attempts)*bytesPerStart) {
+		if h := c.readHeap(); h.gainsFromCollection(uint64(attempts) * bytesPerStart) {
 			c.running.Go(c.collect)
 		}
 	}

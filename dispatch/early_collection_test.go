@@ -20,6 +20,7 @@ func TestEarlyCollection(t *testing.T) {
 		"it is too late":            {crowdMin, collectionLead / 2, nearlyDue, clockCheck, 0},
 		"no crowd":                  {crowdMin - 1, collectionLead, nearlyDue, clockCheck, 0},
 		"the heap has room":         {crowdMin, collectionLead, heapUse{live: 50 * mib, current: 81 * mib, goal: 100 * mib}, clockCheck, 0},
+		"it would cause another":    {10 * crowdMin, collectionLead, nearlyDue, clockCheck, 0},
 		"the collector is off":      {crowdMin, collectionLead, heapUse{live: 50 * mib, current: 5_000 * mib, goal: 1<<64 - 1}, clockCheck, 0},
 		"the heap is large":         {crowdMin, collectionLead, heapUse{live: 257 * mib, current: 500 * mib, goal: 514 * mib}, clockCheck, 0},
 	} {
@@ -40,5 +41,16 @@ func TestEarlyCollection(t *testing.T) {
 func TestReadHeapUse(t *testing.T) {
 	if h := readHeapUse(); h.current == 0 || h.goal <= h.live {
 		t.Errorf("got %+v", h)
+	}
+}
+
+// The crowd is an hour away, so that no stall lets it become due.
+func TestDispatcherTellsOfItsCrowd(t *testing.T) {
+	d := New(Config{})
+	defer d.Close()
+	at := time.Now().Add(time.Hour)
+	d.Assign([]*Attempt{{ID: "a", StartAt: at}, {ID: "b", StartAt: at}, {ID: "later", StartAt: at.Add(time.Second)}})
+	if next, dueThen, _ := d.startDue(); dueThen != 2 || next.IsZero() {
+		t.Errorf("%d attempts are due at %v", dueThen, next)
 	}
 }
