@@ -12,8 +12,8 @@ const (
 	// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
 	// adds few entries.
 	splitMin = 512
-	// partsMax is the most parts of a batch. So each part of the largest batch fits into one log entry, and waits
-	// only once behind the callers.
+	// partsMax is the most parts of a batch. So a part of small results fits into one log entry, and waits only once
+	// behind the callers.
 	partsMax = 8
 )
 
@@ -50,7 +50,7 @@ func (r *results) orderAcrossJobsMatters() (matters bool) {
 
 // split divides a batch into parts that may be committed in any order. None of them is empty.
 func split(batch []*raftfsm.Command) [][]*raftfsm.Command {
-	count := min(2*len(batch)/splitMin, partsMax)
+	count := min(len(batch)/splitMin+1, partsMax)
 	switch {
 	case count < 2 || slices.ContainsFunc(batch, isOtherCommand):
 		return [][]*raftfsm.Command{batch}
