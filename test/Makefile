@@ -310,13 +310,18 @@ fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 PEERS     ?=
 BENCHTIME ?= 1s
 
-.PHONY: bench-peers bench-peers-short everyday everyday-slow bench-outbox bench-signals bench-batches quiet figures
+.PHONY: bench-peers bench-peers-short bench-rates bench-late everyday everyday-slow bench-outbox bench-signals bench-batches quiet figures
 
 bench-peers:
 	$(GO) test -C system/bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
 	$(GO) run -C system/bench ./peers $(PEERS)
 bench-peers-short: # shows that every case still works
 	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
+
+bench-rates: # the highest rates, each for a minute: a queue that is filled in batches, and single triggers
+	GO=$(GO) system/bench/with-servers -case '^(queue|rate)$$' -engine '^(chronos|chronos-due|chronos-trigger|river|asynq)$$' -count 3 $(PEERS)
+bench-late: # the delay of 10,000 jobs each second, in the first seconds of a process; without servers
+	$(GO) run -C system/bench ./peers -case '^late-many$$' -engine '^(chronos|robfig)$$' -warm 1s -late 6s -count 5 $(PEERS)
 
 everyday: # a small service's queue beside River and asynq, on a PostgreSQL and a Redis of its own
 	GO=$(GO) system/bench/with-servers -case everyday -count 3 $(PEERS)
@@ -337,11 +342,11 @@ quiet: # what a nearly idle service writes and computes, beside River on SQLite;
 	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C system/bench ./peers -case '^quiet' $(PEERS)
 
 # One run gives the figures of docs/performance.md that name no other command, so that they can be compared with each other.
-FIGURES = GO=$(GO) system/bench/with-servers -warm 2s -late 5s -one 5s -rate 6s -put 2s -empty 5s -trickle 15s
+FIGURES = GO=$(GO) system/bench/with-servers -warm 2s -late 5s -one 5s -put 2s -empty 5s -trickle 15s
 
-figures: everyday everyday-slow bench-outbox bench-signals bench-batches quiet memory backup-cost
+figures: bench-rates bench-late everyday everyday-slow bench-outbox bench-signals bench-batches quiet memory backup-cost
 	../.ci/host-cost
-	$(FIGURES) -count 3 -case '^(rate|put-one|put-many)$$' -engine '^(chronos|chronos-trigger|river|asynq)$$'
+	$(FIGURES) -count 3 -case '^(put-one|put-many)$$' -engine '^(chronos|river|asynq)$$'
 	GO=$(GO) system/bench/with-servers -slow-disk -put 2s -count 3 -case '^put-one$$' -engine '^(chronos|river)$$'
 	$(FIGURES) -count 3 -case '^(late-one|late-many|empty)$$' -engine '^(chronos|robfig|gocron|nothing)$$'
 	$(FIGURES) -count 3 -case '^workflows$$'

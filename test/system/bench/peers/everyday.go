@@ -54,7 +54,7 @@ func everydayCases() []bench {
 		everydayCase("everyday-noop", "20 slots, empty handlers",
 			workload{nodes: 1, scale: 4}, timesRiver(2)),
 		everydayCase("everyday-three", "three nodes with 20 slots each; River and asynq with 60 workers",
-			workload{nodes: 3, work: everydayWork, scale: 2}, timesRiver(1)),
+			workload{nodes: 3, work: everydayWork, scale: 2}, timesRiver(1), goal{figure: "rate", higherIsBetter: true, timesPeer: 1, peerPattern: "^asynq$"}),
 	}
 }
 
