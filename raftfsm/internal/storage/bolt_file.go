@@ -5,9 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"io"
-	"math"
 	"os"
 	"slices"
 )
@@ -25,6 +23,7 @@ type boltFile struct {
 	buffers   [boltDepthMax + 1][]byte // for the page that is read at each depth
 	names     boltNames
 	onEntry   func(key, value []byte) // receives the entries of the log, in order, and must not keep them; may be nil
+	skipsLog  bool
 }
 
 const (
@@ -42,6 +41,9 @@ const (
 	boltLeaf       = 0x02
 	boltMeta       = 0x04
 	boltNoFreelist = ^uint64(0)
+
+	boltMetaTxIDAt     = 48
+	boltMetaChecksumAt = 56
 )
 
 // rootBucket is the name of the bucket that holds all others.
@@ -60,6 +62,10 @@ type boltHeader struct {
 	freelist uint64
 	pages    uint64
 	txid     uint64
+
+	sum    uint64 // see treeSum
+	hasSum bool
+	page   metaPage
 }
 
 // checkBoltFile returns nil if Bolt can open the file safely.
@@ -94,9 +100,23 @@ func (b *boltFile) checkPages() error {
 	if err != nil {
 		return err
 	}
+	return b.checkPagesOf(h)
+}
+
+// namesAt returns the names below a meta page, up to the first damage.
+func (b *boltFile) namesAt(h boltHeader) boltNames {
+	settings := &boltFile{f: b.f, size: b.size, skipsLog: true}
+	if h.pageSize > 0 {
+		_ = settings.checkPagesOf(h)
+	}
+	return settings.names
+}
+
+// checkPagesOf checks all pages below a meta page.
+func (b *boltFile) checkPagesOf(h boltHeader) error {
 	b.pageSize = h.pageSize
 	b.pages = h.pages
-	if h.pages > math.MaxInt64 || int64(h.pages)*int64(h.pageSize) > b.size {
+	if !h.fitsInto(b.size) {
 		return fmt.Errorf("truncated: %d pages of %d bytes do not fit into %d bytes", h.pages, h.pageSize, b.size)
 	}
 	if h.freelist != boltNoFreelist { // openBolt tells Bolt not to write one
@@ -104,9 +124,12 @@ func (b *boltFile) checkPages() error {
 	}
 	b.usedPages = make([]bool, h.pages)
 	const rootDepth = 0
-	_, err = b.checkTree(h.root, anyKey, rootBucket, rootDepth)
+	_, err := b.checkTree(h.root, anyKey, rootBucket, rootDepth)
 	return err
 }
+
+// fitsInto reports whether a file of that size has all pages that are in use.
+func (h boltHeader) fitsInto(size int64) bool { return h.pages <= uint64(size/int64(h.pageSize)) }
 
 // newestMeta returns the meta page that Bolt uses. A file has two, which are written in turns, and
 // the newest valid one counts.
@@ -137,19 +160,17 @@ func (b *boltFile) hasBothMetas(pageSize int) bool {
 // readMeta reads the meta page at an offset. It returns an error unless the page is valid. The
 // positions of the fields are those of Bolt's file format.
 func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
-	var p [boltPageHeader + boltMetaSize]byte
+	var p metaPage
 	if _, err := b.f.ReadAt(p[:], offset); err != nil {
 		return boltHeader{}, fmt.Errorf("%w: %v", errBoltMeta, err)
 	}
-	m := p[boltPageHeader:]
+	m := p.boltFields()
 	u32 := binary.NativeEndian.Uint32
 	u64 := binary.NativeEndian.Uint64
 	if u32(m) != boltMagic || u32(m[4:]) != boltVersion {
 		return boltHeader{}, fmt.Errorf("%w: not a Bolt file of version %d", errBoltMeta, boltVersion)
 	}
-	sum := fnv.New64a()
-	_, _ = sum.Write(m[:56])
-	if u64(m[56:]) != sum.Sum64() {
+	if u64(m[boltMetaChecksumAt:]) != p.boltChecksum() {
 		return boltHeader{}, fmt.Errorf("%w: %w", errBoltMeta, errChecksum)
 	}
 	h := boltHeader{
@@ -157,8 +178,10 @@ func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 		root:     u64(m[16:]),
 		freelist: u64(m[32:]),
 		pages:    u64(m[40:]),
-		txid:     u64(m[48:]),
+		txid:     u64(m[boltMetaTxIDAt:]),
+		page:     p,
 	}
+	h.sum, h.hasSum = p.sum()
 	powerOfTwo := h.pageSize&(h.pageSize-1) == 0
 	if h.pageSize < 1<<10 || h.pageSize > 16<<20 || !powerOfTwo {
 		return boltHeader{}, fmt.Errorf("%w: page size %d", errBoltMeta, h.pageSize)
@@ -312,6 +335,7 @@ func (b *boltFile) checkChild(branch []byte, i int, allowed keyRange, bucket str
 // buckets, and those of the log and the settings hold none. Log entries go to onEntry.
 func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
 	switch {
+	case bucket == rootBucket && b.skipsLog && string(key) == logsBucket:
 	case bucket == rootBucket && v.bucket:
 		b.names.buckets = append(b.names.buckets, string(key))
 		return b.checkBucket(string(key), v.data, depth)

@@ -117,7 +117,7 @@ func TestRewriteKeepsUnknownSettings(t *testing.T) {
 	if err := draft.rename(); err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := openLog(draft.dir, true)
+	log, _, err := openLog(&Config{Dir: draft.dir, NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}

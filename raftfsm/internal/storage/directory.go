@@ -57,6 +57,8 @@ type Config struct {
 	// AtStep is called between the steps of a quorum recovery. For tests, which end the
 	// process there.
 	AtStep func(step string) error
+
+	wrapLogFile fileWrapper
 }
 
 // Cluster has what the files of a cluster member depend on.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -29,7 +30,17 @@ const (
 
 // openBolt opens or creates a Bolt file. An existing one must have passed checkBoltFile.
 func openBolt(path string, noSync bool) (*raftboltdb.BoltStore, error) {
+	return openBoltThrough(os.OpenFile, path, noSync)
+}
+
+// openBoltOn hands an open file to Bolt, which does not sync it.
+func openBoltOn(f *os.File) (*raftboltdb.BoltStore, error) {
+	return openBoltThrough(func(string, int, fs.FileMode) (*os.File, error) { return f, nil }, f.Name(), true)
+}
+
+func openBoltThrough(openFile func(string, int, fs.FileMode) (*os.File, error), path string, noSync bool) (*raftboltdb.BoltStore, error) {
 	o := &bbolt.Options{
+		OpenFile:        openFile,
 		Timeout:         2 * time.Second, // without it, Bolt waits for a locked file indefinitely
 		NoFreelistSync:  true,
 		FreelistType:    bbolt.FreelistMapType,
@@ -126,41 +137,75 @@ func (c *logDraft) renameSteps() []func() error {
 
 // openLog reads and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
 // if it cannot be used.
-func openLog(dir string, noSync bool) (*LogStore, *logContents, error) {
-	contents, err := readLog(filepath.Join(dir, logName))
+func openLog(cfg *Config) (*LogStore, *logContents, error) {
+	contents, err := readLog(filepath.Join(cfg.Dir, logName))
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := contents.open(dir, noSync)
+	l, err := contents.open(cfg)
 	return l, contents, err
 }
 
 // open opens the raft.db that c was read from.
-func (c *logContents) open(dir string, noSync bool) (*LogStore, error) {
-	path := filepath.Join(dir, logName)
-	found, err := newestTransactionIn(path) // now, because opening adds one
+func (c *logContents) open(cfg *Config) (*LogStore, error) {
+	path := filepath.Join(cfg.Dir, logName)
+	found, err := newestMetaIn(path) // now, because opening adds a transaction
 	if err != nil {
 		return nil, err
 	}
-	b, err := openBolt(path, noSync)
-	if err != nil {
+	l := newLogStore(nil, path)
+	l.boltTxIDBeforeOpen = found.txid
+	l.settings = c.names.settings
+	l.wrapFile = cfg.wrapLogFile
+	switch {
+	case cfg.NoSync:
+		l.syncs = noSyncs
+	case found.hasSum:
+		l.syncs = oneSync
+	default:
+		l.syncs = twoSyncs
+	}
+	if err := l.openBackend(); err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	l := newLogStore(b, path)
-	l.boltTxIDBeforeOpen = found
-	l.noSync = noSync
-	l.settings = c.names.settings
 	return l, nil
 }
 
-// newestTransactionIn returns the number of the newest transaction in a Bolt file that is not open.
-func newestTransactionIn(path string) (uint64, error) {
+// syncsPerAppend says how a log reaches the disk.
+type syncsPerAppend uint8
+
+const (
+	noSyncs  syncsPerAppend = iota
+	oneSync                 // see oneSyncBolt
+	twoSyncs                // as Bolt does it
+)
+
+// openBackend opens raft.db.
+func (s *LogStore) openBackend() (err error) {
+	var b interface {
+		raftStore
+		io.Closer
+	}
+	if s.syncs == oneSync {
+		b, err = openWithOneSync(s.path, s.wrapFile)
+	} else {
+		b, err = openBolt(s.path, s.syncs == noSyncs)
+	}
+	if err == nil {
+		s.backend = b
+		s.file = b
+	}
+	return err
+}
+
+// newestMetaIn returns the newest meta page of a Bolt file that is not open.
+func newestMetaIn(path string) (boltHeader, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return 0, err
+		return boltHeader{}, err
 	}
 	defer f.Close()
-	return newestTransaction(f)
+	return (&boltFile{f: f}).newestMeta()
 }
 
 // identity reads to which log and to which node the file belongs. It also checks that Raft's term is

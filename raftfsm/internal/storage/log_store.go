@@ -39,7 +39,8 @@ type LogStore struct {
 	backend   raftStore
 	file      io.Closer // the backend, if it must be closed
 	path      string
-	noSync    bool
+	syncs     syncsPerAppend // changes like the backend
+	wrapFile  fileWrapper
 	deletions atomic.Uint64 // counts the calls that have deleted entries
 
 	// keepFrom returns the first entry, at least 1, that a compaction must keep; nil: Raft
@@ -390,7 +391,7 @@ func (s *LogStore) failure() error {
 // writeError returns the error for a failed write. Any but a full disk ends all writing, because
 // after a failed fsync neither the file nor the page cache can be trusted.
 func (s *LogStore) writeError(what string, err error) error {
-	if store.DiskFull(err) {
+	if store.DiskFull(err) && !errors.Is(err, errUnsynced) {
 		return fmt.Errorf("%w: cannot %s %s: %w", store.ErrDiskFull, what, s.path, err)
 	}
 	return s.failWrites(what, err)

@@ -10,8 +10,8 @@ import (
 )
 
 // NodeName returns the name of the node that a directory belongs to. It waits for the directory as Open
-// does, and changes no file of the log. The name is "" if the directory is new, or if its log is damaged,
-// which Open then reports.
+// does, and changes the log only to drop an unfinished write. The name is "" if the directory is new, or if its
+// log is damaged, which Open then reports.
 func NodeName(cfg Config) (name string, err error) {
 	const isMember = true
 	if err := disk.CheckNames(cfg.Dir, isMember); err != nil {
@@ -24,6 +24,9 @@ func NodeName(cfg Config) (name string, err error) {
 	defer lock.Unlock()
 	if original, isCopy := disk.CopiedFrom(cfg.Dir); isCopy { // its log may be torn
 		return original.Node, nil
+	}
+	if err := newRecovery(&cfg).dropUnfinishedWrite(); err != nil {
+		return "", err
 	}
 	path := filepath.Join(cfg.Dir, logName)
 	_ = PanicsAsErrors(func() error {

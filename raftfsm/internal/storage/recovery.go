@@ -50,6 +50,7 @@ type recovery struct {
 	nodeID         string
 	earlierStarts  *startsRecord // what startsFile said before this start; nil until this one is counted
 	logDamage      error         // why raft.db is unusable, if AcceptLostWrites allows a new one
+	tornTree       error         // set if raft.db must not be opened, however sound it looks
 	grown          bool          // the log has begun as that of a single process
 	isRepairedCopy bool          // repairCopy has given a live copy a new raft.db
 	pendingMark    *disk.Running
@@ -70,7 +71,7 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineAbandoned,
+		r.lockDir, r.dropUnfinishedWrite, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineAbandoned,
 		// Undo what copying has done to the directory of a single node.
 		r.findStrays, r.setAsideStrayFiles, r.repairCopy,
 		// Inspect the files.
@@ -197,10 +198,11 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	if r.contents = r.survey.contents; r.contents != nil && !r.isRepairedCopy {
-		r.logs, err = r.contents.open(r.cfg.Dir, r.cfg.NoSync)
-	} else {
-		r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
+	if r.contents = r.survey.contents; r.contents == nil || r.isRepairedCopy {
+		r.contents, err = readLog(filepath.Join(r.cfg.Dir, logName))
+	}
+	if err = cmp.Or(err, r.tornTree); err == nil {
+		r.logs, err = r.contents.open(r.cfg)
 	}
 	if err == nil {
 		r.logID, r.nodeID, err = r.logs.identity()

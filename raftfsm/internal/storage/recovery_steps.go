@@ -118,7 +118,7 @@ func (r *recovery) replaceLog() error {
 		return err
 	}
 	_ = disk.SyncDir(filepath.Dir(r.cfg.Dir)) // Dir may be new; an error means that its parent cannot be opened
-	if r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync); err != nil {
+	if r.logs, r.contents, err = openLog(r.cfg); err != nil {
 		return err
 	}
 	return r.openWatermark() // the file by which a later start notices lost entries

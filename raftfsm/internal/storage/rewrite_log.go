@@ -209,14 +209,7 @@ func (s *LogStore) switchTo(draft *logDraft) error {
 
 // openFilesAgain opens raft.db after closeFiles, for the backend, the watermark and the reserve.
 func (s *LogStore) openFilesAgain() error {
-	err := disk.AwaitDescriptors(s.closing, func() error {
-		b, err := openBolt(s.path, s.noSync)
-		if err == nil {
-			s.backend = b
-			s.file = b
-		}
-		return err
-	})
+	err := disk.AwaitDescriptors(s.closing, s.openBackend)
 	if err == nil && s.watermark != nil {
 		s.watermark.file = nil
 		err = disk.AwaitDescriptors(s.closing, func() (err error) {

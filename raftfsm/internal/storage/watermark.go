@@ -18,14 +18,14 @@ import (
 //
 // Bolt has two meta pages. If the newer one is damaged, Bolt silently uses the older one, and the
 // entries that were acknowledged last are lost. The state cannot show that, because Badger receives
-// commits later. The watermark does.
+// commits later. The watermark does. It also tells a damaged append from one that a power cut has torn.
 //
 // It never stops a node that has lost nothing:
 //
 //   - Bolt counts its transactions, and every write is one. That includes writes with which Raft
 //     shortens the log: for a new leader, after a snapshot, or in a quorum recovery. So if
 //     raft.db has a lower count than the watermark, it has lost something that was synced.
-//   - It is written after Bolt has synced, one write at a time (LogStore.write), so it is about
+//   - It is written after the sync, one write at a time (LogStore.write), so it is about
 //     a transaction that is on disk. If it is older, torn or missing, it shows fewer losses, or
 //     none.
 //   - It belongs to one log of one node, and is removed before a new raft.db is made.
@@ -52,7 +52,14 @@ func newWatermark(dir, logID, nodeID string) (*watermark, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &watermark{path: filepath.Join(dir, watermarkName), owner: []byte(logID + "\x00" + nodeID), raftDB: raftDB}, nil
+	w := watermarkOf(dir, logID, nodeID)
+	w.raftDB = raftDB
+	return w, nil
+}
+
+// watermarkOf returns a watermark that can only be read.
+func watermarkOf(dir, logID, nodeID string) *watermark {
+	return &watermark{path: filepath.Join(dir, watermarkName), owner: []byte(logID + "\x00" + nodeID)}
 }
 
 func (w *watermark) close() {
