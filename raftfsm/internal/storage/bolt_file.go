@@ -128,6 +128,9 @@ func (b *boltFile) checkPagesOf(h boltHeader) error {
 	return err
 }
 
+// usedBytes returns how much of its file Bolt uses.
+func (h boltHeader) usedBytes() int64 { return int64(h.pages) * int64(h.pageSize) }
+
 // fitsInto reports whether a file of that size has all pages that are in use.
 func (h boltHeader) fitsInto(size int64) bool { return h.pages <= uint64(size/int64(h.pageSize)) }
 

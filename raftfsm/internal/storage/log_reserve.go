@@ -156,5 +156,5 @@ func usedByBolt(file *os.File) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return int64(h.pages) * int64(h.pageSize), nil
+	return h.usedBytes(), nil
 }

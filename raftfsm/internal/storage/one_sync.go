@@ -35,7 +35,8 @@ type oneSyncBolt struct {
 	*raftboltdb.BoltStore
 	file   syncedFile
 	tree   *treeSum
-	txID   uint64 // the newest on disk
+	newest boltHeader // on disk
+	folios smallFolios
 	failed error
 }
 
@@ -73,7 +74,7 @@ func openWithOneSync(path string, wrapper fileWrapper) (*oneSyncBolt, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &oneSyncBolt{file: wrapper.wrap(f)}
+	b := &oneSyncBolt{file: wrapper.wrap(f), folios: smallFolios{file: f}}
 	if err := b.prepare(f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -98,7 +99,7 @@ func (b *oneSyncBolt) prepare(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	b.txID = h.txid
+	b.newest = h
 	if b.tree, err = sumOfTree(f, info.Size(), h); err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (b *oneSyncBolt) commit(transaction func() error) error {
 // finish syncs the transaction that has just ended with the given error.
 func (b *oneSyncBolt) finish(result error) error {
 	h, err := (&boltFile{f: b.file}).newestMeta()
-	if err == nil && result != nil && h.txid == b.txID {
+	if err == nil && result != nil && h.txid == b.newest.txid {
 		return result // Bolt has written only to free pages
 	}
 	if err = errors.Join(result, err); err == nil {
@@ -141,7 +142,7 @@ func (b *oneSyncBolt) sync(h boltHeader) error {
 		_, _ = b.file.WriteAt(make([]byte, metaSumSize), h.offset()+metaSumAt)
 		return err
 	}
-	b.txID = h.txid
+	b.newest = h
 	return nil
 }
 
@@ -159,7 +160,10 @@ func (b *oneSyncBolt) commitForGood(transaction func() error) error {
 
 // StoreLogs implements raft.LogStore.
 func (b *oneSyncBolt) StoreLogs(logs []*raft.Log) error {
-	return b.commit(func() error { return b.BoltStore.StoreLogs(logs) })
+	return b.commit(func() error {
+		b.folios.prepare(logs, b.newest.usedBytes())
+		return b.BoltStore.StoreLogs(logs)
+	})
 }
 
 // StoreLog implements raft.LogStore.
