@@ -22,6 +22,7 @@ FAULTS = $(GO) test ./faults -count=1 -timeout 4h -v -seed $(SEED)
 
 CYCLES ?= 200
 CUTS   ?= 200
+LOG_CUTS ?= 10000
 FLIPS  ?= 1000
 FILLS  ?= 20
 SOAK   ?= 10m
@@ -32,7 +33,7 @@ STRIKES ?= 6
 IN_CROWD = -crowd $(CROWD) -crowd-faults $(STRIKES)
 CI_CROWD = CROWD=3000 STRIKES=1
 
-.PHONY: crash crash-ci powercut powercut-ci bitrot bitrot-ci fulldisk fulldisk-ci soak stops stops-ci
+.PHONY: crash crash-ci powercut powercut-ci powercut-log bitrot bitrot-ci fulldisk fulldisk-ci soak stops stops-ci
 
 crash: # kill -9 at random moments
 	$(FAULTS) -run TestKill -cycles $(CYCLES) $(IN_CROWD)
@@ -43,6 +44,8 @@ powercut: # a disk that loses what was not flushed
 	$(FAULTS) -run TestPowerCut -cuts $(CUTS) $(IN_CROWD)
 powercut-ci:
 	$(MAKE) powercut CUTS=10 $(CI_CROWD)
+powercut-log: # the log alone on a simulated disk, which is fast enough for LOG_CUTS; needs no root
+	CHRONOS_TEST_SEED=$(SEED) $(GO) test ../raftfsm/internal/storage -count=1 -timeout 4h -v -run TestPowerCuts -log-cuts $(LOG_CUTS)
 
 bitrot: # flipped bits and truncated files
 	$(FAULTS) -run TestBitRot -flips $(FLIPS)
@@ -136,12 +139,16 @@ HISTORY  ?= 1000000
 
 CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOBS) -cluster-freezes 20 -cluster-cuts $(SPLITS) -cluster-late $(SPLITS) -cluster-stalls 4
 
-.PHONY: cluster cluster-ci cluster-fast cluster-load cluster-leaders cluster-takeover cluster-history
+.PHONY: cluster cluster-ci cluster-powercut cluster-fast cluster-load cluster-leaders cluster-takeover cluster-history
 
 cluster: # all the time, one node is killed, stands still or is cut off
 	$(CLUSTER) $(IN_CROWD)
 cluster-ci: # without a stuck state machine, which takes a minute to notice
 	$(FAULTS) -run TestCluster -cluster-kills 5 -cluster-freezes 2 -cluster-cuts 3 -cluster-late 2 -cluster-history 10000 -crowd 3000
+
+ROUNDS ?= 60
+cluster-powercut: # in each of ROUNDS, one node or all lose their power; needs what "powercut" needs
+	$(FAULTS) -run TestClusterPowerCut -cluster-power-cuts $(ROUNDS)
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10

@@ -30,7 +30,9 @@ type disk struct {
 	pending        []write // since the last flush
 	powerCutAt     int64   // when it was cut: nothing counts any more
 	writesUntilCut int     // the cut comes with so many more writes; 0 is none
+	awaitsFlush    bool    // or else with the first flush after them
 	powerOff       chan struct{}
+	hanging        chan struct{} // if not nil, a flush after the cut waits until it is closed
 }
 
 type write struct {
@@ -70,20 +72,26 @@ type cutMode int
 const (
 	cutKeepsAll cutMode = iota // the cache was written out just before
 	cutKeepsNone
-	cutKeepsSome // any 4 KiB pages, in any order
-	cutTears     // up to one write, of which a part
+	cutKeepsPages   // any 4 KiB pages, in any order
+	cutKeepsSectors // the same with sectors
+	cutTears        // up to one write, of which a part
 	cutModes
 )
 
 func (m cutMode) String() string {
-	return [...]string{"all written", "only flushed", "random pages", "torn write"}[m]
+	return [...]string{"all written", "only flushed", "random pages", "random sectors", "torn write"}[m]
 }
 
 // cutAtWrite lets the power cut happen at the n-th write from now on, so that it falls between a
 // write and the flush after it. It happens after limit at the latest.
-func (d *disk) cutAtWrite(n int, limit time.Duration) {
+func (d *disk) cutAtWrite(n int, limit time.Duration) { d.awaitCut(n, false, limit) }
+
+// cutAtFlush is cutAtWrite, but waits for the flush after that write. All that the flush is for can then be torn.
+func (d *disk) cutAtFlush(n int, limit time.Duration) { d.awaitCut(n, true, limit) }
+
+func (d *disk) awaitCut(writes int, atFlush bool, limit time.Duration) {
 	d.mu.Lock()
-	d.writesUntilCut = n
+	d.writesUntilCut, d.awaitsFlush = writes, atFlush
 	d.mu.Unlock()
 	select {
 	case <-d.powerOff:
@@ -91,6 +99,22 @@ func (d *disk) cutAtWrite(n int, limit time.Duration) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.cutNow()
+	}
+}
+
+// hangAfterCut keeps the flushes after the cut from returning, until stopHanging.
+func (d *disk) hangAfterCut() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.hanging = make(chan struct{})
+}
+
+func (d *disk) stopHanging() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.hanging != nil {
+		close(d.hanging)
+		d.hanging = nil
 	}
 }
 
@@ -103,8 +127,8 @@ func (d *disk) cutNow() {
 
 // afterCut cuts the power of the simulated disk, if it is still on. It returns the surviving
 // content, the time of the cut and the number of unflushed writes. mode says which of those
-// survive: all, none, random pages, or (cutTears) all before a random write and the first sectors
-// of that one.
+// survive: all, none, random pages or sectors, or (cutTears) all before a random write and the first
+// sectors of that one.
 func (d *disk) afterCut(mode cutMode, rng *rand.Rand) (image []byte, at int64, unflushed int) {
 	const sectorSize, pageSize = 512, 4096
 	d.mu.Lock()
@@ -115,16 +139,20 @@ func (d *disk) afterCut(mode cutMode, rng *rand.Rand) (image []byte, at int64, u
 	if mode == cutTears && tornWrite > 0 {
 		tornWrite = rng.IntN(tornWrite)
 	}
+	unit, share := pageSize, 0.5
+	if mode == cutKeepsSectors { // with half of them, hardly any page would be whole
+		unit, share = sectorSize, []float64{0.5, 0.9, 0.98}[rng.IntN(3)]
+	}
 	for i, w := range d.pending {
 		switch {
 		case mode == cutKeepsAll, mode == cutTears && i < tornWrite:
 			copy(image[w.at:], w.data)
 		case mode == cutTears && i == tornWrite:
 			copy(image[w.at:], w.data[:rng.IntN(len(w.data)/sectorSize+1)*sectorSize])
-		case mode == cutKeepsSome:
-			for off := 0; off < len(w.data); off += pageSize {
-				if rng.IntN(2) == 0 {
-					copy(image[w.at+int64(off):], w.data[off:min(off+pageSize, len(w.data))])
+		case mode == cutKeepsPages, mode == cutKeepsSectors:
+			for off := 0; off < len(w.data); off += unit {
+				if rng.Float64() < share {
+					copy(image[w.at+int64(off):], w.data[off:min(off+unit, len(w.data))])
 				}
 			}
 		}
@@ -142,23 +170,27 @@ func (d *disk) write(offset int64, data []byte) {
 	}
 	copy(d.content[offset:], data)
 	d.pending = append(d.pending, write{offset, append([]byte(nil), data...)})
-	if d.writesUntilCut--; d.writesUntilCut == 0 { // the test asked for a power cut at this write
+	if d.writesUntilCut--; d.writesUntilCut == 0 && !d.awaitsFlush { // the test asked for a power cut at this write
 		d.cutNow()
 	}
 }
 
 // flush makes all pending writes to the simulated disk durable, as fsync does. After a power cut it
-// does nothing.
-func (d *disk) flush() {
+// does nothing, and returns what the answer must wait for, if anything.
+func (d *disk) flush() (hanging <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.awaitsFlush && d.writesUntilCut <= 0 {
+		d.cutNow()
+	}
 	if d.powerCutAt != 0 {
-		return
+		return d.hanging
 	}
 	for _, w := range d.pending {
 		copy(d.durable[w.at:], w.data)
 	}
 	d.pending = nil
+	return nil
 }
 
 func (d *disk) read(at int64, n int) []byte {
@@ -252,7 +284,9 @@ func (d *disk) answer(req []byte) {
 		out = make([]byte, 8)                    // fuse_write_out
 		native.PutUint32(out, size)
 	case fuseFsync:
-		d.flush()
+		if hanging := d.flush(); hanging != nil {
+			<-hanging
+		}
 	case fuseFlush, fuseRelease, fuseDestroy:
 	case fuseStatfs:
 		out = make([]byte, 80) // fuse_statfs_out

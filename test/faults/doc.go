@@ -20,8 +20,9 @@
 // # What is tested, and how much of it
 //
 //	TestKill      -cycles 5      kill -9 at random moments, also while New runs
-//	TestPowerCut  -cuts 2        a disk that loses what was not flushed
+//	TestPowerCut  -cuts 2        a disk that loses any sectors that were not flushed
 //	TestCluster   -cluster-kills 3    kill -9 of one of three nodes, at random moments
+//	TestClusterPowerCut -cluster-power-cuts 3  one node or all lose their power; only on Linux
 //	TestClusterFrozen  -cluster-freezes 1  SIGSTOP for about the lease; only on Linux
 //	TestClusterCut     -cluster-cuts 1     the network between them is cut, one way or both
 //	TestClusterLate    -cluster-late 2     the network delivers the requests of failed calls late

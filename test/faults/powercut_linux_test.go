@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -32,16 +33,25 @@ func cutOnce(t *testing.T, cfg *childConfig, image []byte, mode cutMode, rng *ra
 	cfg.Dir = filepath.Join(m.vol.dir, "data")
 	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
 	p := start(t, *cfg)
-	opened := rng.IntN(8) > 0
-	if opened {
+	writes := 1 + rng.IntN(40)
+	moment := rng.IntN(8)
+	opened := moment > 1
+	switch {
+	case opened:
 		if err := p.ready(60 * time.Second); err != nil {
 			return nil, err
 		}
 		time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond)
-	} else {
+	case moment == 1:
 		time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
+	default: // the first writes of a start repair the log
+		writes = 1 + rng.IntN(4)
 	}
-	m.disk.cutAtWrite(1+rng.IntN(40), time.Second)
+	if rng.IntN(2) == 0 {
+		m.disk.cutAtWrite(writes, time.Second)
+	} else {
+		m.disk.cutAtFlush(writes, time.Second)
+	}
 	left, at, unflushed := m.disk.afterCut(mode, rng)
 	p.kill() // what it did since the cut, it did to nowhere
 	t.Logf("power cut: %s, %d writes were not flushed", mode, unflushed)
@@ -95,6 +105,13 @@ func TestPowerCut(t *testing.T) {
 	cfg.Dir = filepath.Join(m.vol.dir, "data")
 	finish(t, cfg)
 	checkNotRebuilt(t, cfg)
+	t.Logf("%d starts have dropped a write to the log", droppedWrites(cfg))
+}
+
+// droppedWrites counts the starts that have found the last write to the log torn.
+func droppedWrites(cfg childConfig) int {
+	logged, _ := os.ReadFile(cfg.Log)
+	return bytes.Count(logged, []byte("dropping a write to the log"))
 }
 
 // TestPowerCutInCrowd: what TestKillInCrowd shows holds when the power fails there, too.
@@ -154,4 +171,59 @@ func TestPowerCutControl(t *testing.T) {
 		}
 	}
 	t.Fatal("the control passed: this test proves nothing")
+}
+
+// TestPowerCutControlWithoutSums: without the sums in its meta pages, the log is that of a Bolt which only syncs once. The
+// cuts must tear it so that a start refuses it, or loses acknowledged writes.
+func TestPowerCutControlWithoutSums(t *testing.T) {
+	if *cuts < 100 {
+		t.Skip("it takes long: make powercut")
+	}
+	t.Parallel()
+	rng := random(t)
+	image := firstImage(t, volumeSize)
+	cfg := configIn(t.TempDir(), rng)
+	for cut := range *cuts {
+		m := boot(t, image)
+		cfg.Dir = filepath.Join(m.vol.dir, "data")
+		eraseSums(t, filepath.Join(cfg.Dir, "raft.db"))
+		p := start(t, cfg)
+		err := p.ready(60 * time.Second)
+		if no, ok := errors.AsType[*refused](err); ok && no.Corrupt {
+			t.Logf("caught after %d cuts: %v", cut, err)
+			return
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := audit(t, cfg, false); len(found.violations) > 0 {
+			t.Logf("caught after %d cuts: %s", cut, found.report())
+			return
+		}
+		time.Sleep(500 * time.Millisecond)
+		m.disk.cutAtFlush(1+rng.IntN(40), time.Second)
+		var at int64
+		image, at, _ = m.disk.afterCut(cutKeepsPages, rng)
+		p.kill()
+		if err := errors.Join(forgetAfter(cfg.Journal, at), m.off()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Fatal("the control passed: this test proves nothing")
+}
+
+// eraseSums clears what follows Bolt's own fields in the two meta pages of a log, if the log exists.
+func eraseSums(t *testing.T, path string) {
+	t.Helper()
+	const boltFields = 80
+	content, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return
+	}
+	for page := 0; page < 2 && err == nil; page++ {
+		clear(content[page*os.Getpagesize():][boltFields:os.Getpagesize()])
+	}
+	if err := errors.Join(err, os.WriteFile(path, content, 0o600)); err != nil {
+		t.Fatal(err)
+	}
 }
