@@ -32,6 +32,7 @@ func cutOnce(t *testing.T, cfg *childConfig, image []byte, mode cutMode, rng *ra
 	m := boot(t, image)
 	cfg.Dir = filepath.Join(m.vol.dir, "data")
 	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
+	capFailedStarts(t, *cfg)
 	p := start(t, *cfg)
 	writes := 1 + rng.IntN(40)
 	moment := rng.IntN(8)
