@@ -58,8 +58,8 @@
 //   - A command whose records would exceed the limits of the store is rejected on every node.
 //     It changes nothing, and the next command is applied.
 //   - A command or an entry version that this build does not know stops the node. So does a
-//     panic in Apply, a record with a wrong checksum, or a write error of the log other than a
-//     full disk. Your program continues.
+//     panic in Apply, a record with a wrong checksum, a failed sync of the log, or a write
+//     error of the log other than a full disk. Your program continues.
 //   - On a full disk, commands fail with store.ErrDiskFull until there is free space. Jobs with
 //     RunOnFullDisk can still run until a reserve is used up.
 //
