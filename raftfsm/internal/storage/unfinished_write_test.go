@@ -40,6 +40,9 @@ func TestDamageIsNoUnfinishedWrite(t *testing.T) {
 				l.write(watermarkName, watermark)
 			}
 			l.write(logName, flipPayload(l.read(logName), c.damaged))
+			if older, _ := findUnfinishedWrite(l.cfg.Dir); older != nil && !c.powerCut {
+				t.Error("the start drops an acknowledged append")
+			}
 			log, found, err := startLog(l.cfg)
 			if err == nil {
 				defer log.Close()
