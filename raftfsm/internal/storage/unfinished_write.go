@@ -58,10 +58,10 @@ func findUnfinishedWrite(dir string) (*boltHeader, error) {
 		return nil, err
 	}
 	file := &boltFile{f: f, size: info.Size()}
-	newer, errNewer := file.newestMeta()
-	older, _ := file.readMeta(int64(newer.pageSize) - newer.offset()) // zero if it is damaged
+	newer, _ := file.newestMeta() // each is zero if it is damaged
+	older, _ := file.readMeta(int64(newer.pageSize) - newer.offset())
 	switch {
-	case errNewer != nil, !newer.hasSum && !older.hasSum:
+	case !newer.hasSum && !older.hasSum:
 		return nil, nil
 	case newer.hasSum && newer.root == older.root, file.wasAcknowledged(dir, newer, older):
 		return nil, nil

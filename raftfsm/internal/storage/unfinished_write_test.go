@@ -152,7 +152,10 @@ func TestLogThatOnlyBoltHasOpened(t *testing.T) {
 func TestLiveCopyIsNotRefusedForItsSums(t *testing.T) {
 	l := newOneSyncLog(t, 10)
 	metas := l.read(logName)[:2*os.Getpagesize()]
-	must(t, errors.Join(l.appendOne(), l.appendOne(), disk.Running{LogID: "log", Node: "node"}.Write(l.cfg.Dir)))
+	for range 30 { // Bolt picks free pages at random
+		must(t, l.appendOne())
+	}
+	must(t, disk.Running{LogID: "log", Node: "node"}.Write(l.cfg.Dir))
 	copied := &Config{Dir: t.TempDir(), Logger: l.cfg.Logger}
 	must(t, os.WriteFile(filepath.Join(copied.Dir, logName), slices.Concat(metas, l.read(logName)[len(metas):]), 0o600))
 	for _, isKnownAsCopy := range []bool{false, true} {
