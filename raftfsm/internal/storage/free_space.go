@@ -202,7 +202,7 @@ func (r *recovery) freeSpace() {
 // are intact.
 func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 	look := newRecovery(r.cfg) // r inspects the files as they are afterwards
-	look.tornTree = r.tornTree
+	look.hasTornTree = r.hasTornTree
 	defer func() { err = errors.Join(err, look.closeLog()) }()
 	if _, err := openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil { // removes the unfinished ones
 		return err

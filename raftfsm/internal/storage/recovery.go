@@ -50,7 +50,7 @@ type recovery struct {
 	nodeID         string
 	earlierStarts  *startsRecord // what startsFile said before this start; nil until this one is counted
 	logDamage      error         // why raft.db is unusable, if AcceptLostWrites allows a new one
-	tornTree       error         // set if raft.db must not be opened, however sound it looks
+	hasTornTree    bool          // raft.db must not be opened, however sound it looks
 	grown          bool          // the log has begun as that of a single process
 	isRepairedCopy bool          // repairCopy has given a live copy a new raft.db
 	pendingMark    *disk.Running
@@ -198,10 +198,14 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
+	path := filepath.Join(r.cfg.Dir, logName)
 	if r.contents = r.survey.contents; r.contents == nil || r.isRepairedCopy {
-		r.contents, err = readLog(filepath.Join(r.cfg.Dir, logName))
+		r.contents, err = readLog(path)
 	}
-	if err = cmp.Or(err, r.tornTree); err == nil {
+	if err == nil && r.hasTornTree {
+		err = &DamageError{Path: path, Reason: errTornTree.Error(), Remedy: remedyNoLog}
+	}
+	if err == nil {
 		r.logs, err = r.contents.open(r.cfg)
 	}
 	if err == nil {

@@ -36,7 +36,7 @@ type surveyedSnapshot struct {
 
 // findStrays sorts the files of a single node into those of its log and strays. It moves nothing.
 func (r *recovery) findStrays() error {
-	if r.cfg.AcceptLostWrites || r.tornTree != nil {
+	if r.cfg.AcceptLostWrites || r.hasTornTree {
 		return nil
 	}
 	s := &r.survey

@@ -19,9 +19,8 @@ func (r *recovery) dropUnfinishedWrite() error {
 	intact, err := findUnfinishedWrite(r.cfg.Dir)
 	switch {
 	case errors.Is(err, errTornTree):
-		if _, isCopy := disk.CopiedFrom(r.cfg.Dir); !isCopy { // a live copy has pages of different moments, and gets a new log
-			r.tornTree = &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}
-		}
+		_, isCopy := disk.CopiedFrom(r.cfg.Dir)
+		r.hasTornTree = !isCopy // a live copy has pages of different moments, and gets a new log
 		return nil
 	case err != nil || intact == nil:
 		return err

@@ -163,8 +163,8 @@ func TestLiveCopyIsNotRefusedForItsSums(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(copied.Dir, disk.RunningName), l.read(disk.RunningName), 0o600))
 		}
 		r := newRecovery(copied)
-		if err := r.dropUnfinishedWrite(); err != nil || (r.tornTree == nil) != isKnownAsCopy {
-			t.Errorf("known as a copy: %v: %v, %v", isKnownAsCopy, err, r.tornTree)
+		if err := r.dropUnfinishedWrite(); err != nil || r.hasTornTree == isKnownAsCopy {
+			t.Errorf("known as a copy: %v: %v, %v", isKnownAsCopy, err, r.hasTornTree)
 		}
 	}
 }
