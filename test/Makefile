@@ -344,6 +344,14 @@ bench-signals: # signalled workflows a second, beside DBOS's Recv and Send
 bench-batches: # a BatchQueue's items a second, beside a plain queue's; without servers
 	$(GO) run -C system/bench ./peers -case '^batches$$' -count 3 $(PEERS)
 
+# CALLS has the flags of system/bench/calls, such as "-sizes 50000,500000 -run search".
+CALLS ?=
+
+.PHONY: bench-calls
+bench-calls: # each feature through Go, the client, the HTTP API and the command, on a state and on one ten times as large
+	command=$$(mktemp) && trap "rm $$command" EXIT && $(GO) build -C ../cmd/chronos -o $$command . && \
+		$(GO) run -C system/bench ./calls -command $$command $(CALLS)
+
 # The data is not in /tmp, which is often in memory, where no writes are counted.
 quiet: # what a nearly idle service writes and computes, beside River on SQLite; seven minutes, without servers
 	TMPDIR=$${TMPDIR:-/var/tmp} $(GO) run -C system/bench ./peers -case '^quiet' $(PEERS)

@@ -7,7 +7,11 @@ import (
 	"runtime/debug"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/test/system/bench/internal/cputime"
 )
+
+var processorTime, familyTime = cputime.Own, cputime.WithChildren
 
 // spent is processor time, and bytes that were written to disk.
 type spent struct {
