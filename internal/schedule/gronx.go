@@ -2,6 +2,8 @@ package schedule
 
 import (
 	"fmt"
+	"math"
+	"strconv"
 	"time"
 
 	"github.com/adhocore/gronx"
@@ -44,7 +46,15 @@ func maskOf(parts []part, f field, lo, hi int, timeWithValue func(v int) time.Ti
 		if p.dependsOnMonth() {
 			continue
 		}
-		for v := lo; v <= hi; v++ {
+		if p.text == "*" {
+			mask |= math.MaxUint64 >> (63 - hi + lo) << lo
+			continue
+		}
+		first, last := lo, hi
+		if n, err := strconv.Atoi(p.text); err == nil && f != year && lo <= n && n <= hi { // a number matches no other value
+			first, last = n, n
+		}
+		for v := first; v <= last; v++ {
 			due, err := partDue(p, f, timeWithValue(v))
 			if err != nil {
 				return 0, err
@@ -120,11 +130,9 @@ func relativeDays(parts []part, weekdayOfFirst, monthLength int, short Short) (d
 // daysOnWeekdays converts a mask of weekdays (bit 0 is Sunday) to a mask of days of the month (bit 1 is
 // the 1st). In a month that begins on a Sunday, Monday becomes the days 2, 9, 16, 23 and 30.
 func daysOnWeekdays(weekdays uint64, weekdayOfFirst int) uint32 {
-	var days uint32
-	for d := range 31 {
-		days |= uint32(weekdays>>((weekdayOfFirst+d)%7)&1) << (d + 1)
-	}
-	return days
+	const eachWeek = 1 | 1<<7 | 1<<14 | 1<<21 | 1<<28
+	firstWeek := (weekdays | weekdays<<7) >> weekdayOfFirst & 0x7f
+	return uint32(firstWeek * eachWeek << 1)
 }
 
 // sampleTime returns some time at which the cron field f has the value v, such as 09:00 for hour
