@@ -15,7 +15,7 @@ type Row struct {
 	ID           string
 	Job, Exec    string
 	Due, EndedAt int64
-	Record       *store.Execution // may be nil with Query.WithoutRecords
+	Record       *store.Execution // may be nil with Query.WithoutRecords or forPayloads
 	Missing      string           // what no running node has; see package missing
 	GroupPaused  bool             // the execution waits for the end of its group's pause
 	AwaitsRate   bool             // the execution waits because its group has used up its rate
@@ -29,11 +29,8 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	if q.Payload != "" {
 		return withPayload(ctx, s, q)
 	}
-	if q.Narrowing != (Narrowing{Dismissed: q.Narrowing.Dismissed}) {
-		q.WithoutRecords = false
-	}
+	q.Statuses = q.possibleStatuses()
 	if q.NeverRan {
-		q.WithoutRecords = false
 		q.reaches = q.Due.From
 		q.Due.From = store.Always.From
 	}
@@ -81,7 +78,10 @@ func ofJobWhileDense(ctx context.Context, s Source, q Query) iter.Seq2[Row, erro
 		sparse := false
 		page := func(r *store.Reader) (rows []Row, more bool, err error) {
 			rows, more, err = list.page(r)
-			sparse = more && list.read == PageSize && len(rows) < PageSize/denseShare
+			sparse = more && list.read == PageSize && list.useful < PageSize/denseShare
+			if sparse && len(rows) >= PageSize/denseShare {
+				q.Passed = nil // a lack of payloads must not cut a count
+			}
 			return rows, more && !sparse, err
 		}
 		for row, err := range Pages(ctx, s, page) {
@@ -104,6 +104,7 @@ type jobList struct {
 	beforeKey string // the next page begins below this key; "" is the end of the ledger
 	lastDue   int64  // of the record that was read last
 	read      int    // how many records the last page has read
+	useful    int    // how many of them its caller needs
 }
 
 func newJobList(s Source, q Query) *jobList {
@@ -122,7 +123,7 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	bytes := 0
 	now := l.Now()
 	missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
-	l.read = 0
+	l.read, l.useful = 0, 0
 	err = r.ExecutionsReverse(l.Job, l.beforeKey, func(exec string, x *store.Execution) (bool, error) {
 		if x.Due < l.Due.From {
 			return false, nil
@@ -137,6 +138,9 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		l.lastDue = x.Due
 		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
 			return err == nil, err
+		}
+		if !l.forPayloads || mayHavePayload(x) {
+			l.useful++
 		}
 		row, err := l.newRow(&missingFinder, l.Job, exec, x, now)
 		rows = append(rows, row)
@@ -162,7 +166,7 @@ func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.
 	if row.Missing, err = missingFinder.Of(job, x); err != nil {
 		return row, err
 	}
-	if row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now); err != nil {
+	if row.GroupPaused, err = isInPausedGroup(missingFinder, job, x, now); err != nil {
 		return row, err
 	}
 	if missingFinder.batchJob == job {
@@ -185,13 +189,20 @@ func awaitsGroupRate(r *store.Reader, job string, x *store.Execution, now time.T
 }
 
 // isInPausedGroup reports whether an execution is due, but waits because its group is paused.
-func isInPausedGroup(r *store.Reader, job string, x *store.Execution, now time.Time) (bool, error) {
+func isInPausedGroup(f *MissingFinder, job string, x *store.Execution, now time.Time) (bool, error) {
 	timeHasCome := x.Wait == store.Wait_WAIT_TRIGGER && x.ReadyAt <= now.UnixNano()
 	isDue := timeHasCome || x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP
 	if x.Group == "" || !isDue {
 		return false, nil
 	}
-	pause, err := r.GroupPause(job, x.Group)
+	hasPauses := func(job string) (bool, error) {
+		st, err := f.Reader.Schedule(job)
+		return st.GetPausedGroups() > 0, err
+	}
+	if possible, err := f.groupPauses.Of(job, hasPauses); !possible {
+		return false, err
+	}
+	pause, err := f.Reader.GroupPause(job, x.Group)
 	return pause != nil, err
 }
 

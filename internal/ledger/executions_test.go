@@ -55,6 +55,76 @@ func TestListsReadOnlyWhatTheyNeed(t *testing.T) {
 	s.want(Query{Statuses: &Statuses{Waiting: true}}, "j@15")
 }
 
+// A condition without an index reads no record whose status rules it out.
+func TestConditionsPassImpossibleStatuses(t *testing.T) {
+	const skipped = store.Status_STATUS_SKIPPED
+	for name, c := range map[string]struct {
+		q          Query
+		impossible []store.Status
+	}{
+		"error":        {Query{Error: "boom"}, nil},
+		"error group":  {Query{ErrorGroup: "boom"}, nil},
+		"owed":         {Query{Narrowing: Narrowing{Owed: true}}, nil},
+		"expired":      {Query{Narrowing: Narrowing{Expired: new(true)}}, []store.Status{pending}},
+		"never ran":    {Query{NeverRan: true}, []store.Status{pending, failed}},
+		"kept steps":   {Query{Narrowing: Narrowing{KeptSteps: true}}, []store.Status{pending, skipped}},
+		"awaits retry": {Query{Narrowing: Narrowing{AwaitsRetry: true}}, []store.Status{failed, skipped}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newState(t)
+			s.buildIndex()
+			for i, status := range append(c.impossible, succeeded) {
+				s.put("j", unreadable(&store.Execution{Due: int64(i + 1), Status: status}))
+			}
+			s.want(c.q, "")
+		})
+	}
+}
+
+// Each page opens the index anew, so records that the query rejects must not end a page as early as rows do.
+func TestRejectedRecordsTakeFewPages(t *testing.T) {
+	s := newState(t)
+	s.buildIndex()
+	s.putMany("j", 1, readsPerPage+1, &store.Execution{Status: failed})
+	s.wantCost(Query{Error: "boom"}, 0, 2)
+}
+
+// A long list takes most pages from entries that it has read ahead, and still shows the records as they are.
+func TestListReadsEntriesAhead(t *testing.T) {
+	const count = 8 * PageSize
+	s := newState(t)
+	s.buildIndex()
+	s.putMany("j", 10, count, &store.Execution{Status: failed})
+	key := func(due int64) string { return store.ExecutionKey(due, 0, "1") }
+	run := func(meanwhile func()) (dues []int64, openings int) {
+		list := newIndexList(s.source(), Query{Due: store.Always, Ended: store.Always, Statuses: final(failed)})
+		for row, err := range Pages(t.Context(), s.source(), func(r *store.Reader) ([]Row, bool, error) {
+			if len(list.ahead) == 0 {
+				openings++
+			}
+			return list.page(r)
+		}) {
+			s.must(err)
+			if dues = append(dues, row.Due); len(dues) == 2*PageSize {
+				meanwhile()
+			}
+		}
+		return dues, openings
+	}
+	all, openings := run(func() {})
+	if len(all) != count || openings > 4 {
+		t.Errorf("%d rows with %d openings of the index", len(all), openings)
+	}
+	removed, redriven := all[2*PageSize+20], all[2*PageSize+10]
+	got, _ := run(func() {
+		s.must(s.write().DeleteExecution("j", key(removed)))
+		s.put("j", &store.Execution{Due: redriven, Status: pending})
+	})
+	if want := slices.DeleteFunc(all, func(due int64) bool { return due == removed || due == redriven }); !slices.Equal(got, want) {
+		t.Errorf("after a removal and a redrive, it lists %d rows, want %d", len(got), len(want))
+	}
+}
+
 // The list of a job turns to the index when few of the job's records belong to it, and only then.
 func TestSparseListOfAJobUsesTheIndex(t *testing.T) {
 	s := newState(t)

@@ -3,42 +3,46 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"iter"
-	"time"
 
 	"github.com/chronos-go/chronos/internal/base/heap"
 	"github.com/chronos-go/chronos/store"
 )
 
-// entriesPerPage is how many entries of the index one page looks at. An entry that the query does not select is
-// passed without reading its record, which costs about a hundredth.
-const entriesPerPage = 64 * PageSize
-
 // indexList is a list of executions that comes from the store's query index.
 type indexList struct {
 	Source
 	Query
-	below store.Position // where the next page continues
-	left  int            // how many more rows the caller reads; negative if there is no limit
+	below   store.Position // where the next opening of the index continues
+	steps   int            // how many it has read so far
+	ahead   []step         // those above below that no page has taken
+	isAtEnd bool           // nothing follows ahead
+	left    int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
 	ofOthers   *PassedEntries
 	incomplete bool // the index is not complete, so the list has ended early
+
+	successes []*store.Cursor // those of the open cursors that have successes
+}
+
+func newIndexList(s Source, q Query) *indexList {
+	list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
+	list.ofOthers = cmp.Or(q.Passed, &PassedEntries{})
+	if job, exec, ok := store.SplitID(q.After); ok {
+		list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
+	}
+	if q.Limit > 0 {
+		list.left = q.Limit
+	}
+	return list
 }
 
 // fromIndex lists the executions that a query selects from the query index. While that is incomplete, it
 // lists them without it.
 func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
-		list.ofOthers = cmp.Or(q.Passed, &PassedEntries{})
-		if job, exec, ok := store.SplitID(q.After); ok {
-			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
-		}
-		if q.Limit > 0 {
-			list.left = q.Limit
-		}
+		list := newIndexList(s, q)
 		for row, err := range Pages(ctx, s, list.page) {
 			if !yield(row, err) || err != nil {
 				return
@@ -52,98 +56,25 @@ func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	}
 }
 
-// page reads the next page. It opens its cursors anew: executions move between the sets of the index, and one
-// would be missed if the sets were read at different times.
+// page reads the next page, from the steps that an earlier page has read ahead, or else from the index.
 func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	if index, err := r.QueryIndex(); err != nil || !index.GetComplete() {
 		l.incomplete = true
 		return nil, false, err
 	}
-	entries, err := l.open(r)
-	if err != nil {
-		return nil, false, err
+	defer r.Descend()()
+	page := indexPage{indexList: l, now: l.Now(), missingFinder: MissingFinder{Reader: r}, refusedBefore: l.labels.refused}
+	if len(l.ahead) > 0 {
+		more, err = page.takeAhead()
+	} else {
+		more, err = page.takeFromIndex(r)
 	}
-	page := indexPage{indexList: l, now: l.Now(), missingFinder: MissingFinder{Reader: r}}
-	for seen := 0; seen < entriesPerPage && page.read < PageSize && page.bytes < PageBytes; seen++ {
-		entry, inAll, ok, err := entries.next(&l.below)
-		if err != nil || !ok {
-			return rows, false, err
-		}
-		if l.Job != "" && entry.Position.Job() != l.Job {
-			l.ofOthers.Passed++
-			if l.ofOthers.TooLong() {
-				return rows, false, nil
-			}
-			continue
-		}
-		if !inAll || !l.maySelect(entry) {
-			continue
-		}
-		row, selected, err := page.rowOf(entry)
-		if err != nil {
-			return nil, false, err
-		}
-		if !selected {
-			continue
-		}
-		rows = append(rows, row)
-		l.left--
-		if l.left == 0 {
-			return rows, false, nil
-		}
-	}
-	return rows, !l.labels.selectsNone(), nil
-}
-
-// indexPage reads the rows of one page of an indexList.
-type indexPage struct {
-	*indexList
-	now           time.Time
-	missingFinder MissingFinder
-	read, bytes   int // records, and their outputs
-}
-
-// rowOf returns the row of an entry, and whether the query selects it.
-func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err error) {
-	r := p.missingFinder.Reader
-	job := entry.Position.Job()
-	exec := entry.Position.Exec()
-	if selected, err := p.labels.matches(r, job); err != nil || !selected {
-		return row, false, err
-	}
-	// Whether an execution that a node has is running depends on the time in its record.
-	if p.WithoutRecords && !entry.Assigned && p.Origin == nil && !p.selectsByError() {
-		return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: entry.Position.Due(), EndedAt: entry.EndedAt}, true, nil
-	}
-	x, err := indexedExecution(r, job, exec)
-	if err != nil {
-		return row, false, err
-	}
-	p.read++
-	p.bytes += len(x.Output)
-	if selected, err := p.selectsRecord(r, job, exec, x, p.now); !selected {
-		return row, false, err
-	}
-	row, err = p.newRow(&p.missingFinder, job, exec, x, p.now)
-	return row, true, err
-}
-
-// maySelect reports whether the query may select an execution, apart from its job, as far as its entry in the index shows.
-func (l *indexList) maySelect(entry store.IndexEntry) bool {
-	return (l.Ended == store.Always || l.Ended.Has(entry.EndedAt)) && (l.Origin == nil || entry.Position.MayHaveOrigin(*l.Origin))
-}
-
-// indexedExecution reads an execution that an index names.
-func indexedExecution(r *store.Reader, job, exec string) (*store.Execution, error) {
-	x, err := r.Execution(job, exec)
-	if err == nil && x == nil {
-		err = fmt.Errorf("%w: an index has execution %s, and the ledger does not", store.ErrCorrupt, store.JoinID(job, exec))
-	}
-	return x, err
+	return page.rows, more, err
 }
 
 // open returns the parts of the index that each have all executions of the query.
 func (l *indexList) open(r *store.Reader) (all intersection, err error) {
+	l.successes = nil
 	if l.Key != "" {
 		replaced, err := r.FormerKeyCursor(l.Job, l.Key, l.Due)
 		if err != nil {
@@ -183,6 +114,9 @@ func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err
 		more, err := l.endedCursors(r, status)
 		if err != nil {
 			return nil, err
+		}
+		if status == store.Status_STATUS_SUCCEEDED {
+			l.successes = more
 		}
 		cursors = append(cursors, more...)
 	}
@@ -261,6 +195,9 @@ func (all intersection) next(below *store.Position) (entry store.IndexEntry, inA
 	*below = candidate
 	return entry, true, true, nil
 }
+
+// lastCursor returns the cursor of the entry that next has found in all unions.
+func (all intersection) lastCursor() *store.Cursor { return all[len(all)-1].heads.First().cursor }
 
 // EachBelow calls fn with the entries that some cursors have below a position, highest first, until it returns false.
 func EachBelow(cursors []*store.Cursor, below store.Position, fn func(store.IndexEntry) bool) error {

@@ -17,8 +17,9 @@ const headsPerPage = 64 * PageSize
 
 // JobSearch selects jobs by properties that have no index, so it scans all jobs.
 type JobSearch struct {
-	Text   string                       // a part of the ID or the description; case is ignored
-	Labels func(map[string]string) bool // nil: any
+	Text    string                       // a part of the ID or the description; case is ignored
+	Labels  func(map[string]string) bool // nil: any
+	Handler string                       // "": any
 }
 
 // IDs lists the IDs of the selected jobs. The list begins after the ID after.
@@ -27,6 +28,9 @@ func (q JobSearch) IDs(ctx context.Context, s Source, after string) iter.Seq2[st
 	labels := map[string]string{}
 	var both []byte
 	return jobsWhere(ctx, s, after, func(h *store.JobHead) bool {
+		if q.Handler != "" && string(h.Handler()) != q.Handler {
+			return false
+		}
 		if q.Labels != nil {
 			h.ReadLabels(labels)
 			if !q.Labels(labels) {

@@ -11,9 +11,12 @@ import (
 // MissingFinder names the handlers, labels and nodes that executions wait for and that no running
 // node has. It looks at one view of the state.
 type MissingFinder struct {
-	Reader   *store.Reader
-	Sessions map[string]*store.Session // of all nodes; if it is nil, they are read when they are needed
-	blockers map[string]blocker
+	Reader      *store.Reader
+	Sessions    map[string]*store.Session // of all nodes; if it is nil, they are read when they are needed
+	blockers    map[string]blocker
+	lastID      string // of lastJob; the rows of a list mostly have the job of the row before
+	lastJob     *store.Job
+	groupPauses Memo // whether a job has paused groups
 	// batchJob is the last job with a Batch that Of has read. Of reads the job of each item that may wait for a call, so
 	// the items of other jobs need no further read.
 	batchJob string
@@ -102,7 +105,7 @@ func (f *MissingFinder) mayLack(job string) (bool, error) {
 // missingForNode names the handler, labels or target node that an execution needs and that the running
 // nodes lack, such as `handler "mail"`. It returns "" if nothing is missing, or if the job is deleted.
 func (f *MissingFinder) missingForNode(job string, x *store.Execution) (string, error) {
-	rec, err := f.Reader.Job(job)
+	rec, err := f.readJob(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return "", err
 	}
@@ -117,6 +120,17 @@ func (f *MissingFinder) missingForNode(job string, x *store.Execution) (string, 
 		})
 	}
 	return NameMissing(f.Sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
+}
+
+func (f *MissingFinder) readJob(id string) (*store.Job, error) {
+	if f.lastID != id {
+		rec, err := f.Reader.Job(id)
+		if err != nil {
+			return nil, err
+		}
+		f.lastID, f.lastJob = id, rec
+	}
+	return f.lastJob, nil
 }
 
 // NameMissing says what keeps the running nodes from taking a job, such as `handler "mail"`. It returns ""

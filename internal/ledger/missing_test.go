@@ -50,3 +50,18 @@ func TestMissing(t *testing.T) {
 	s.must(s.write().PutJob("mail", &store.Job{Version: 1, Definition: &store.Definition{Handler: "h", NodeLabels: []*store.Label{{Key: "gpu", Value: "yes"}}}}))
 	want("mail", &store.Execution{Wait: store.Wait_WAIT_TURN}, `label "gpu"="yes"`)
 }
+
+// The rows of a job share what their reasons need of it.
+func TestReasonsReadLittleForEachRow(t *testing.T) {
+	s := newState(t)
+	s.job("j", &store.Label{Key: "team", Value: "billing"})
+	s.must(s.write().PutGroupPause("j", "g", unreadable(&store.GroupPause{}))) // the job counts no paused group
+	s.putMany("j", 1, PageSize, &store.Execution{Status: pending, Wait: store.Wait_WAIT_TRIGGER, Group: "g"})
+	s.must(s.write().PutSession("a", &store.Session{Capacity: 1, Handlers: []string{"h"}}))
+	allocations := func(withoutReasons bool) float64 {
+		return testing.AllocsPerRun(3, func() { s.wantCost(Query{Job: "j", WithoutReasons: withoutReasons}, PageSize, 1) }) / PageSize
+	}
+	if each := allocations(false) - allocations(true); each > 2 {
+		t.Errorf("the reasons of a row allocate %.1f times", each)
+	}
+}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ type Query struct {
 	AwaitedBy  string // the ID of a parent; "": any
 	Kind       string // the name of a kind of work; "": any
 	Group, Key string // "": any
+	Node       string // that had the newest attempt; "": any
 	ErrorGroup string // from PatternToSelect; "": any
 	Error      string // a part of the error, in lower case; "": any
 	Payload    string // a part of the payload, in any case; "": any
@@ -50,6 +52,7 @@ type Query struct {
 
 	ofKind      kindJobs // the jobs of Kind; Executions looks them up
 	reaches     int64    // with NeverRan, what Due.From was; Executions opens that bound
+	forPayloads bool     // the list feeds a search in payloads, which needs no record of an execution without one
 	obligations Obligations
 }
 
@@ -133,11 +136,37 @@ func (q *Query) SelectsWholeJob() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	byName := q.ID != "" || q.AwaitedBy != "" || q.Group != "" || q.Key != ""
+	byName := q.ID != "" || q.AwaitedBy != "" || q.Group != "" || q.Key != "" || q.Node != ""
 	return byName || q.Payload != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.NeverRan || q.selectsJobs()
 }
 
+// indexDecides reports whether the query index has all that the query selects by, unless a node has the execution.
+func (q *Query) indexDecides() bool {
+	return q.Narrowing == Narrowing{Dismissed: q.Narrowing.Dismissed} && !q.NeverRan && q.Origin == nil && q.Node == "" && !q.selectsByError()
+}
+
+// possibleStatuses returns q.Statuses without those that the other conditions rule out, so that the index passes them. None of
+// these conditions selects a success, which has no error.
+func (q *Query) possibleStatuses() *Statuses {
+	n := q.Narrowing
+	onlyExpired := n.Expired != nil && *n.Expired
+	if !q.NeverRan && !q.selectsByError() && !n.Owed && !onlyExpired && !n.KeptSteps && !n.AwaitsRetry {
+		return q.Statuses
+	}
+	possible := *cmp.Or(q.Statuses, AnyStatus())
+	if q.NeverRan || onlyExpired || n.KeptSteps {
+		possible = Statuses{Final: possible.Final}
+	}
+	possible.Final = slices.DeleteFunc(slices.Clone(possible.Final), func(status store.Status) bool {
+		x := &store.Execution{Status: status}
+		return status == store.Status_STATUS_SUCCEEDED || n.AwaitsRetry || (q.NeverRan && !store.NeverRan(x)) || (n.KeptSteps && !HasFailed(x))
+	})
+	return &possible
+}
+
 func (q *Query) selectsByError() bool { return q.ErrorGroup != "" || q.Error != "" }
+
+func (q *Query) selectsNode(x *store.Execution) bool { return q.Node == "" || x.Node == q.Node }
 
 func (q *Query) selectsError(x *store.Execution) bool {
 	if q.Error != "" && !strings.Contains(strings.ToLower(x.Error), q.Error) {
@@ -154,7 +183,7 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 	endMatches := q.Ended == store.Always || (x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt))
 	groupMatches := q.Group == "" || x.Group == q.Group
 	originMatches := q.Origin == nil || x.Origin == *q.Origin
-	restMatches := q.Due.Has(x.Due) && endMatches && groupMatches && originMatches &&
+	restMatches := q.Due.Has(x.Due) && endMatches && groupMatches && originMatches && q.selectsNode(x) &&
 		q.Statuses.has(x, now) && q.selectsNarrowed(x, now) && q.selectsError(x)
 	if !restMatches {
 		return false, nil
