@@ -110,6 +110,7 @@ func (s *Scheduler) Schedules(ctx context.Context, job, after string) iter.Seq2[
 		}
 		position := after
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) ([]GroupSchedule[[]byte], bool, error) {
+			r.InOrder()
 			rows, next, err := s.schedulesOf(job).Page(r, position)
 			position = next
 			page := make([]GroupSchedule[[]byte], len(rows))

@@ -67,6 +67,7 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Job, more bool, err error) {
 			read := 0
 			size := 0
+			r.InOrder()
 			err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
 				if read == ledger.PageSize || size >= ledger.PageBytes {
 					more = true
@@ -314,7 +315,8 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			yield(Execution{}, err)
 			return
 		}
-		selected.MayRead = bridge.ScopeOf(ctx).Payloads
+		scope := bridge.ScopeOf(ctx)
+		selected.MayRead, selected.Node = scope.Payloads, scope.Node
 		selected.Caller = s.callingToken(ctx)
 		n := 0
 		for row, err := range ledger.Executions(ctx, s.source(), selected) {
@@ -718,6 +720,7 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, 
 // readJobs reads the jobs of a page of IDs, or fewer if they are large. It leaves out deleted jobs, and jobs that
 // wanted refuses. next is where the next page begins, "" after the last.
 func (s *Scheduler) readJobs(r *store.Reader, ids []string, wanted func(id string, rec *store.Job, st *store.Schedule) bool) (jobs []Job, next string, err error) {
+	r.InOrder()
 	size := 0
 	for _, id := range ids {
 		if size >= ledger.PageBytes {

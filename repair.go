@@ -307,6 +307,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	}
 	narrow(selected.Statuses)
 	selected.Limit = 0 // q.Limit counts only the wanted executions
+	selected.WithoutReasons = true
 	newer, err := c.NewerItems()
 	if err != nil {
 		return nil, err
@@ -409,6 +410,7 @@ func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, err
 	if err != nil {
 		return nil, err
 	}
+	selected.WithoutReasons = true
 	scope := bridge.ScopeOf(ctx)
 	var tallies errorTallies
 	read := 0

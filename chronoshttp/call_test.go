@@ -87,3 +87,17 @@ func TestStatusAndPutCopyNoDefinedJobs(t *testing.T) {
 		}
 	})
 }
+
+func TestFiltersCompleteNothingThatTheyReject(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		const count = 200
+		for i := range count {
+			r.change(fmt.Sprint("job-", i), 1)
+		}
+		for path, like := range map[string]string{"/jobs?handler=none": "/jobs?q=none", "/executions?node=none": "/executions?replaced=true"} {
+			if got, want := r.allocations(path), r.allocations(like); got > want+count/2 {
+				t.Errorf("%s allocates %v times, and %s %v times", path, got, like, want)
+			}
+		}
+	})
+}

@@ -101,21 +101,18 @@ func listExecutions(c *call) error {
 	if err != nil {
 		return err
 	}
-	node := c.param("node")
+	onNode := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Node = c.param("node") })
 	out := apijson.Executions{Items: []apijson.Execution{}}
-	if err := c.addPruned(&out, q); err != nil {
-		return err
-	}
 	list := func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
 		q.After = cmp.Or(after.ID, q.After)
 		q.Limit = n
-		return c.sched().Executions(c.ctx, q)
+		return c.sched().Executions(onNode, q)
 	}
 	for x, err := range readOn(limit+1, list) {
 		if err != nil {
 			return err
 		}
-		if (node != "" && x.Node != node) || !c.canRead(x.Job) {
+		if !c.canRead(x.Job) {
 			continue
 		}
 		if len(out.Items) == limit {
@@ -127,6 +124,9 @@ func listExecutions(c *call) error {
 			return err
 		}
 		out.Items = append(out.Items, shown)
+	}
+	if err := c.addPruned(&out, q); err != nil { // last, so that it covers what retention has removed meanwhile
+		return err
 	}
 	out.PayloadsHidden = c.payloadsHidden
 	return c.send(out)

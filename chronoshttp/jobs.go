@@ -116,6 +116,8 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		return c.searchJobs(f, after)
 	case f.kind != "":
 		return c.sched().JobsOfKind(c.ctx, f.kind, after)
+	case f.handler != "":
+		return c.searchJobs(f, after)
 	}
 	return c.sched().JobsAfter(c.ctx, nil, after)
 }

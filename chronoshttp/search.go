@@ -155,9 +155,9 @@ func (c *call) addScheduledGroups(out *apijson.Search, text string) error {
 	return nil
 }
 
-// searchJobs lists the jobs after an ID that have the text and the labels of a filter. It decodes no others.
+// searchJobs lists the jobs after an ID that have the text, the labels and the handler of a filter. It decodes no others.
 func (c *call) searchJobs(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
-	q := ledger.JobSearch{Text: f.text}
+	q := ledger.JobSearch{Text: f.text, Handler: f.handler}
 	if f.byLabels {
 		q.Labels = f.hasLabels
 	}

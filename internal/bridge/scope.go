@@ -19,6 +19,8 @@ type Scope struct {
 	Jobs JobFilter
 	// Payloads selects the payloads in which Executions, CountExecutions, ErrorGroups and the bulk calls look for Query.Payload.
 	Payloads PayloadFilter
+	// Node makes Executions list only what has this Execution.Node.
+	Node string
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
 	// temporary key that may have expired since.
 	RepeatAge time.Duration

@@ -32,6 +32,7 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 	}{
 		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Findings Simulate" + bulk},
 		{"Payloads", bridge.Scope{Payloads: func(string, string) (bool, error) { return false, nil }}, ""}, // see TestPayloadFilter
+		{"Node", bridge.Scope{Node: "gone"}, "Executions"},
 		{"RepeatAge", bridge.Scope{RepeatAge: 24 * time.Hour}, "Trigger TriggerAll"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups TriggerAll(duplicate)"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
