@@ -277,10 +277,14 @@ func (a *api) list(ctx context.Context, path string, query url.Values, limit int
 	return a.listWithGaps(ctx, path, query, limit, truncated, new(listGaps))
 }
 
-// listGaps says what the server has left out of a list, because the user may not read it.
+// listGaps says what a list lacks, because the user may not read it, or retention may have removed it.
 type listGaps struct {
 	PayloadsHidden bool `json:"payloads_hidden"`
 	JobsHidden     bool `json:"jobs_hidden"`
+
+	// These are of the last page.
+	PrunedUpTo    time.Time `json:"pruned_up_to"`
+	PrunedUnknown bool      `json:"pruned_unknown"`
 }
 
 // listWithGaps is list, and notes in *gaps what any of the pages lacks.
@@ -304,6 +308,7 @@ func (a *api) listWithGaps(ctx context.Context, path string, query url.Values, l
 			}
 			gaps.PayloadsHidden = gaps.PayloadsHidden || page.PayloadsHidden
 			gaps.JobsHidden = gaps.JobsHidden || page.JobsHidden
+			gaps.PrunedUpTo, gaps.PrunedUnknown = page.PrunedUpTo, page.PrunedUnknown
 			for _, item := range page.Items {
 				yielded++
 				if !yield(item, nil) {

@@ -84,10 +84,10 @@ func (c *command) printRuns(ctx context.Context, a *api, query url.Values, limit
 		return err
 	}
 	c.explainPayloadSearch(query, n == 0, gaps.PayloadsHidden)
-	if c.json || truncated {
-		return nil
+	if !c.json && !truncated {
+		c.warnOfPruned(gaps, n == 0)
 	}
-	return c.warnOfPruned(ctx, a, query, n == 0)
+	return nil
 }
 
 // counted passes items on, and counts them in *n.

@@ -212,12 +212,12 @@ func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values
 	}
 	query = with(query, "error", text)
 	query.Del("node") // only lists know it
-	selected, err := a.countRuns(ctx, query, countMax)
-	if err != nil {
-		return
-	}
 	query.Del("error_group")
 	containing, err := a.countRuns(ctx, query, countMax)
+	if err != nil || total(containing).Count == 0 {
+		return
+	}
+	selected, err := a.countRuns(ctx, with(query, "error_group", text), countMax)
 	if err != nil {
 		return
 	}
