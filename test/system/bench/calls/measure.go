@@ -110,17 +110,18 @@ func (e *env) start() (stop func() error, err error) {
 	return stop, nil
 }
 
-// A call is repeated until it has used enough processor time, together with its preparation, or has run often enough.
+// A call is repeated until it has used enough processor time, together with its preparation. It runs at least twice,
+// because one repetition may meet a snapshot or a compaction.
 const (
-	enoughTime  = 300 * time.Millisecond
-	enoughTimes = 5
+	enoughTime         = 300 * time.Millisecond
+	timesMin, timesMax = 2, 5
 )
 
 // median returns the cost of the repetition with the median processor time, or of the cheaper one if there are two.
 func (e *env) median(number int, r *row) (cost, error) {
 	var costs []cost
 	runtime.GC() // the garbage of earlier calls does not count
-	for begin := cputime.WithChildren(); len(costs) < enoughTimes && (len(costs) == 0 || cputime.WithChildren()-begin < enoughTime); {
+	for begin := cputime.WithChildren(); len(costs) < timesMin || (len(costs) < timesMax && cputime.WithChildren()-begin < enoughTime); {
 		e.name = fmt.Sprintf("new-%d-%d", number, len(costs))
 		c, err := e.once(r)
 		if err != nil {
@@ -148,10 +149,10 @@ func (e *env) once(r *row) (c cost, err error) {
 	return c, err
 }
 
-// awaitQuiet lets the flushes and compactions of earlier calls end, for a few seconds at most.
+// awaitQuiet lets the flushes and compactions of earlier calls end, for half a minute at most.
 func awaitQuiet() {
 	const pause = 10 * time.Millisecond
-	for range 500 {
+	for range 3000 {
 		used := cputime.WithChildren()
 		time.Sleep(pause)
 		if cputime.WithChildren()-used < pause/20 && !othersCouldRun() {
