@@ -73,7 +73,7 @@ func (v *service) define() {
 	v.bill = queue("bill", succeed)
 	v.row = queue("row", succeed)
 	v.sync = queue("sync", func(_ context.Context, _ chronos.Execution, l letter) error {
-		return chronos.Permanent(fmt.Errorf("Send to %s: status %d from the provider", l.To, 500+l.Number%5))
+		return chronos.Permanent(fmt.Errorf("send to %s: status %d from the provider", l.To, 500+l.Number%5))
 	})
 	v.approve = queue("approve", func(ctx context.Context, _ chronos.Execution, _ letter) error {
 		_, err := chronos.Await[bool](ctx, "approval", year)
