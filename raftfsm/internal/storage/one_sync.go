@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
 
 	"github.com/hashicorp/raft"
@@ -28,7 +29,8 @@ import (
 //  4. Every write but an append is followed by an empty transaction. Both meta pages then have the same tree, so not
 //     even damage can take back a vote.
 //  5. After a failed sync, nothing is written, and the transaction loses its sum. The page cache may keep pages that
-//     never reach the disk, and the next process must not build on them.
+//     never reach the disk, and the next process must not build on them. A process that is killed cannot see to that,
+//     so the next one writes a transaction again unless it knows that its sync has succeeded.
 
 // oneSyncBolt is raft-boltdb with one sync for each append. Only one goroutine at a time may write.
 type oneSyncBolt struct {
@@ -95,15 +97,48 @@ func (b *oneSyncBolt) prepare(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	h, err := (&boltFile{f: f}).newestMeta()
+	file := &boltFile{f: f, size: info.Size()}
+	newer, err := file.newestMeta()
 	if err != nil {
 		return err
 	}
-	b.newest = h
-	if b.tree, err = sumOfTree(f, info.Size(), h); err != nil {
+	b.newest = newer
+	if b.tree, err = sumOfTree(f, file.size, newer); err != nil {
 		return err
 	}
+	older, _ := file.readMeta(int64(newer.pageSize) - newer.offset()) // zero if it is damaged
+	if newer.hasSum && older.hasSum && newer.root != older.root && !file.wasAcknowledged(filepath.Dir(f.Name()), newer, older) {
+		if err := b.writeAgain(file.size, newer, older); err != nil {
+			return err
+		}
+	}
 	return b.file.Sync()
+}
+
+// writeAgain writes the pages of the newer transaction as they are, so that the next sync includes them. If the older tree is
+// not whole, a later transaction has begun, and so the newer one is on disk.
+func (b *oneSyncBolt) writeAgain(size int64, newer, older boltHeader) error {
+	echo := &echoingFile{file: b.file}
+	if tree, err := sumOfTree(b.file, size, older); err == nil {
+		tree.file = echo
+		_ = tree.follow(newer) // reads exactly the pages that the older tree lacks
+	}
+	_, err := echo.ReadAt(make([]byte, len(newer.page)), newer.offset())
+	return errors.Join(err, echo.writeErr)
+}
+
+// echoingFile writes back what it reads.
+type echoingFile struct {
+	file     syncedFile
+	writeErr error // the first
+}
+
+func (e *echoingFile) ReadAt(p []byte, at int64) (int, error) {
+	n, err := e.file.ReadAt(p, at)
+	if err == nil && e.writeErr == nil {
+		_, e.writeErr = e.file.WriteAt(p, at)
+	}
+	return n, err
 }
 
 // commit runs one transaction, and returns when that is on disk.
@@ -146,16 +181,9 @@ func (b *oneSyncBolt) sync(h boltHeader) error {
 	return nil
 }
 
-// commitForGood is commit for a transaction that no start may drop.
-func (b *oneSyncBolt) commitForGood(transaction func() error) error {
-	if err := b.commit(transaction); err != nil {
-		return err
-	}
-	err := b.commit(func() error { return b.BoltStore.DeleteRange(1, 0) }) // deletes nothing
-	if b.failed == nil && store.DiskFull(err) {
-		return nil // the write is on disk, and Raft must not think that it has failed
-	}
-	return err
+// commitNothing gives both meta pages the same tree.
+func (b *oneSyncBolt) commitNothing() error {
+	return b.commit(func() error { return b.BoltStore.DeleteRange(1, 0) })
 }
 
 // StoreLogs implements raft.LogStore.
@@ -171,12 +199,21 @@ func (b *oneSyncBolt) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.L
 
 // DeleteRange implements raft.LogStore.
 func (b *oneSyncBolt) DeleteRange(from, to uint64) error {
-	return b.commitForGood(func() error { return b.BoltStore.DeleteRange(from, to) })
+	if err := b.commit(func() error { return b.BoltStore.DeleteRange(from, to) }); err != nil {
+		return err
+	}
+	if err := b.commitNothing(); b.failed != nil || !store.DiskFull(err) {
+		return err
+	}
+	return nil // the entries are gone, and Raft must not think that they are there
 }
 
 // Set implements raft.StableStore.
 func (b *oneSyncBolt) Set(key, val []byte) error {
-	return b.commitForGood(func() error { return b.BoltStore.Set(key, val) })
+	if err := b.commit(func() error { return b.BoltStore.Set(key, val) }); err != nil {
+		return err
+	}
+	return b.commitNothing() // on a full disk, LogStore.Set tries again
 }
 
 // SetUint64 implements raft.StableStore.

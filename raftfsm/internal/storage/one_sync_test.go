@@ -119,6 +119,46 @@ func TestAFailedSyncEndsAllWriting(t *testing.T) {
 	}
 }
 
+// replayedWrites applies to a copy of the file what Chronos itself writes before its first sync.
+type replayedWrites struct {
+	syncedFile
+	disk   []byte
+	synced *bool
+}
+
+func (f replayedWrites) WriteAt(p []byte, at int64) (int, error) {
+	if !*f.synced {
+		copy(f.disk[at:], p)
+	}
+	return f.syncedFile.WriteAt(p, at)
+}
+
+func (f replayedWrites) Sync() error {
+	*f.synced = true
+	return nil
+}
+
+// After a failed sync, Linux keeps the pages in its cache as if they were on disk. The process that saw the failure may have been killed.
+func TestStartWritesAnUnconfirmedAppendAgain(t *testing.T) {
+	for _, isConfirmed := range []bool{false, true} {
+		l := newOneSyncLog(t, 30)
+		onDisk, watermark := l.read(logName), l.read(watermarkName)
+		before := bytes.Clone(onDisk)
+		must(t, errors.Join(l.appendOne(), l.Close()))
+		want := l.read(logName)
+		if isConfirmed {
+			want = before
+		} else {
+			l.write(watermarkName, watermark)
+		}
+		synced := false
+		l.cfg.wrapLogFile = func(f syncedFile) syncedFile { return replayedWrites{f, onDisk, &synced} }
+		if found := l.start(); len(found.entries) != 31 || !bytes.Equal(onDisk, want) {
+			t.Errorf("confirmed %v: %d entries; the start has written nothing: %v", isConfirmed, len(found.entries), bytes.Equal(onDisk, before))
+		}
+	}
+}
+
 // Bolt reports a full disk before it writes the meta page.
 func TestAFullDiskDoesNotEndWriting(t *testing.T) {
 	l := newOneSyncLog(t, 3)
