@@ -235,7 +235,11 @@ func (r *recovery) findLostEntries() error {
 	if r.cfg.AcceptLostWrites || r.cfg.NoSync { // both allow such a loss
 		return nil
 	}
-	lost, err := r.logs.watermark.detectAndRecordLoss(r.logs.boltTxIDBeforeOpen)
+	last, err := r.logs.LastIndex()
+	if err != nil {
+		return err
+	}
+	lost, err := r.logs.watermark.detectAndRecordLoss(r.logs.boltTxIDBeforeOpen, last)
 	r.evidence.lostIndex = lost
 	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, lost)
 	return diskError(err)

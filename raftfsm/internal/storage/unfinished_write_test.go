@@ -114,6 +114,20 @@ func (l *oneSyncLog) cutLastAppend(breakRoot bool) {
 	}
 }
 
+// The disk has confirmed an append, and has kept an older page in place of its root.
+func TestLostPageOfAnAcknowledgedAppend(t *testing.T) {
+	l := newOneSyncLog(t, 10)
+	l.cutLastAppend(false)
+	h, err := newestMetaIn(l.path)
+	must(t, err)
+	l.write(watermarkName, watermarkOf(l.cfg.Dir, "log", "node").encode(h.txid, 11))
+	for start := range 2 {
+		if _, found, err := startLog(l.cfg); !errors.Is(err, errRefused) {
+			t.Fatalf("start %d: %v, %v", start, found, err)
+		}
+	}
+}
+
 func TestNodeNameAfterAPowerCut(t *testing.T) {
 	l := newOneSyncLog(t, 10)
 	l.cutLastAppend(true)
