@@ -40,7 +40,7 @@ func quietCases() []bench {
 				{name: "chronos", run: func(c *child) error { return c.measureLarge(everydayChronos) }},
 				{name: "river-sqlite", run: func(c *child) error { return c.measureLarge(everydaySQLite) }},
 			},
-			goals: []goal{{figure: "written", limit: 12}}},
+			goals: []goal{{figure: "written", limit: 8}}},
 	}
 }
 
