@@ -102,7 +102,7 @@ func (m *childMerge) page(r *store.Reader) (rows []Row, more bool, err error) {
 	bytes := 0
 	for read := 0; err == nil && m.cursors.Len() > 0; read++ {
 		if read == PageSize || bytes >= PageBytes || (m.Limit > 0 && len(rows) == m.Limit) {
-			return rows, true, nil
+			return m.markEnd(rows), true, nil
 		}
 		c := m.cursors.Pop()
 		var row Row

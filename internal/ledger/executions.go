@@ -21,6 +21,8 @@ type Row struct {
 	AwaitsRate   bool             // the execution waits because its group has used up its rate
 	Call         *CallWait        // nil unless the execution waits until a call takes it along
 	ReadAt       time.Time        // when the record was read
+
+	endsPage bool // see Query.markEnd
 }
 
 // Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
@@ -71,30 +73,40 @@ func withoutIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] 
 const denseShare = 8
 
 // ofJobWhileDense lists the executions of one job. It reads the job's records while enough of them belong to the
-// list. Then it turns to the query index, where it has to pass the entries of other jobs instead.
+// list. Then it turns to the query index, where it has to pass the entries of other jobs instead. If the records only lack
+// payloads, it takes one shortcut through the index.
 func ofJobWhileDense(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		list := newJobList(s, q)
-		sparse := false
+		var sparse, lacksPayloads, tookShortcut bool
 		page := func(r *store.Reader) (rows []Row, more bool, err error) {
 			rows, more, err = list.page(r)
-			sparse = more && list.read == PageSize && list.useful < PageSize/denseShare
-			if sparse && len(rows) >= PageSize/denseShare {
-				q.Passed = nil // a lack of payloads must not cut a count
-			}
-			return rows, more && !sparse, err
+			isFull := more && list.read == PageSize
+			sparse = isFull && len(rows) < PageSize/denseShare
+			lacksPayloads = isFull && q.forPayloads && !tookShortcut && list.bearers < PageSize/denseShare
+			return rows, more && !sparse && !lacksPayloads, err
 		}
-		for row, err := range Pages(ctx, s, page) {
-			if !yield(row, err) || err != nil {
+		for yieldAll(Pages(ctx, s, page), yield) {
+			if sparse {
+				fromIndex(ctx, s, list.rest())(yield)
 				return
 			}
-		}
-		if sparse {
-			q.After = store.JoinID(q.Job, list.beforeKey)
-			q.AfterDue = list.lastDue
-			fromIndex(ctx, s, q)(yield)
+			if !lacksPayloads || !list.takeShortcut(ctx, yield) {
+				return
+			}
+			tookShortcut = true
 		}
 	}
+}
+
+// yieldAll yields the rows of a list, and reports whether that has reached its end without an error.
+func yieldAll(rows iter.Seq2[Row, error], yield func(Row, error) bool) bool {
+	for row, err := range rows {
+		if !yield(row, err) || err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // jobList is a list of the executions of one job that comes from its records, whose keys sort by due time.
@@ -104,7 +116,7 @@ type jobList struct {
 	beforeKey string // the next page begins below this key; "" is the end of the ledger
 	lastDue   int64  // of the record that was read last
 	read      int    // how many records the last page has read
-	useful    int    // how many of them its caller needs
+	bearers   int    // how many of its rows may have a payload
 }
 
 func newJobList(s Source, q Query) *jobList {
@@ -123,7 +135,7 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	bytes := 0
 	now := l.Now()
 	missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
-	l.read, l.useful = 0, 0
+	l.read, l.bearers = 0, 0
 	err = r.ExecutionsReverse(l.Job, l.beforeKey, func(exec string, x *store.Execution) (bool, error) {
 		if x.Due < l.Due.From {
 			return false, nil
@@ -139,14 +151,21 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
 			return err == nil, err
 		}
-		if !l.forPayloads || mayHavePayload(x) {
-			l.useful++
+		if mayHavePayload(x) {
+			l.bearers++
 		}
 		row, err := l.newRow(&missingFinder, l.Job, exec, x, now)
 		rows = append(rows, row)
 		return err == nil, err
 	})
-	return rows, more, err
+	return l.markEnd(rows), more, err
+}
+
+// rest returns the query for what follows the last page.
+func (l *jobList) rest() Query {
+	q := l.Query
+	q.After, q.AfterDue = store.JoinID(l.Job, l.beforeKey), l.lastDue
+	return q
 }
 
 // NewRow returns the row of an execution. It looks up Row.Missing, GroupPaused, AwaitsRate and Call, which are not in the

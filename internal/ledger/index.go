@@ -21,7 +21,8 @@ type indexList struct {
 
 	labels     *selection
 	ofOthers   *PassedEntries
-	incomplete bool // the index is not complete, so the list has ended early
+	shortcut   *shortcut // nil unless the list is one; it replaces ofOthers
+	incomplete bool      // the index is not complete, so the list has ended early
 
 	successes []*store.Cursor // those of the open cursors that have successes
 }
@@ -64,12 +65,13 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	}
 	defer r.Descend()()
 	page := indexPage{indexList: l, now: l.Now(), missingFinder: MissingFinder{Reader: r}, refusedBefore: l.labels.refused}
+	page.patience = max(PageSize, l.steps)
 	if len(l.ahead) > 0 {
 		more, err = page.takeAhead()
 	} else {
 		more, err = page.takeFromIndex(r)
 	}
-	return page.rows, more, err
+	return l.markEnd(page.rows), more, err
 }
 
 // open returns the parts of the index that each have all executions of the query.

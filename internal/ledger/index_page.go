@@ -27,6 +27,8 @@ type indexPage struct {
 	read, kept    int // records
 	bytes         int // of the outputs that were read
 	refusedBefore int // labels.refused at its beginning
+	taken         int // steps
+	patience      int // with forPayloads, after how many steps a record ends the page
 }
 
 // A step is what one move through the index has found.
@@ -37,6 +39,11 @@ type step struct {
 }
 
 func (p *indexPage) isFull() bool {
+	// A search sees its matches only when the page ends, and its caller may need no more. The patience grows with the list, so
+	// rare records cause few openings.
+	if p.forPayloads && p.kept > 0 && p.taken >= p.patience {
+		return true
+	}
 	entries := len(p.rows) + p.labels.refused - p.refusedBefore
 	return entries >= entriesPerPage || p.read == readsPerPage || p.kept == PageSize || p.bytes >= PageBytes
 }
@@ -81,9 +88,12 @@ func (p *indexPage) takeAhead() (more bool, err error) {
 
 // take adds the row of a step if the query selects it, and reports whether the list goes on.
 func (p *indexPage) take(next step) (more bool, _ error) {
+	p.taken++
 	if p.Job != "" && next.Position.Job() != p.Job {
-		p.ofOthers.Passed++
-		return !p.ofOthers.TooLong(), nil
+		return p.passOther(), nil
+	}
+	if p.shortcut != nil {
+		p.shortcut.passOwn(next.Position)
 	}
 	if !next.inAll || !p.maySelect(next.IndexEntry) {
 		return true, nil
@@ -95,6 +105,16 @@ func (p *indexPage) take(next step) (more bool, _ error) {
 	p.rows = append(p.rows, row)
 	p.left--
 	return p.left != 0, nil
+}
+
+// passOther counts an entry of another job, and reports whether the list goes on.
+func (l *indexList) passOther() bool {
+	if l.shortcut != nil {
+		l.shortcut.others++
+		return !l.shortcut.isTooLong()
+	}
+	l.ofOthers.Passed++
+	return !l.ofOthers.TooLong()
 }
 
 // rowOf returns the row of an entry, and whether the query selects it.

@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// withPayload lists the executions of a query with a Payload. It holds one payload at a time, and no view is open while it
-// asks Query.MayRead.
+// withPayload lists the executions of a query with a Payload. It holds one page of records and one payload at a time, and no
+// view is open while it asks Query.MayRead.
 func withPayload(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	candidates := q
 	candidates.Payload = ""
@@ -25,13 +25,21 @@ func withPayload(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	}
 }
 
+// markEnd marks the last row of a page for a search in payloads, which then yields its matches before it reads on.
+func (q *Query) markEnd(page []Row) []Row {
+	if q.forPayloads && len(page) > 0 {
+		page[len(page)-1].endsPage = true
+	}
+	return page
+}
+
 // A payloadSearch is one pass through the candidates of a query with a Payload.
 type payloadSearch struct {
 	Source
 	Query
 	text   *payloadText
 	jobs   Memo  // the answers of MayRead for whole jobs
-	unread []Row // candidates whose payloads are read together
+	unread []Row // candidates of one page, whose payloads are read together
 
 	yield   func(Row, error) bool
 	stopped bool // by yield
@@ -40,11 +48,10 @@ type payloadSearch struct {
 // run yields the matches among some candidates. It reads no payload of a job that MayRead refuses, so not even its duration
 // depends on them.
 func (p *payloadSearch) run(ctx context.Context, candidates iter.Seq2[Row, error]) error {
-	passed := 0
 	for row, err := range candidates {
 		// A caller that stops at a match causes no question about the jobs after it.
 		asksNext := p.MayRead != nil && !p.jobs.Knows(row.Job)
-		if passed++; passed%PageSize == 0 || asksNext || err != nil {
+		if asksNext || err != nil {
 			if err := p.yieldMatches(ctx); err != nil || p.stopped {
 				return err
 			}
@@ -58,6 +65,11 @@ func (p *payloadSearch) run(ctx context.Context, candidates iter.Seq2[Row, error
 		}
 		if allowed && mayHavePayload(row.Record) && p.selectsNode(row.Record) {
 			p.unread = append(p.unread, row)
+		}
+		if row.endsPage {
+			if err := p.yieldMatches(ctx); err != nil || p.stopped {
+				return err
+			}
 		}
 	}
 	return p.yieldMatches(ctx)
@@ -83,6 +95,7 @@ func (p *payloadSearch) yieldMatches(ctx context.Context) error {
 			break
 		}
 	}
+	p.unread = nil // its array still has the records
 	return nil
 }
 
