@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -60,23 +62,47 @@ func TestConditionsPassImpossibleStatuses(t *testing.T) {
 	const skipped = store.Status_STATUS_SKIPPED
 	for name, c := range map[string]struct {
 		q          Query
+		match      *store.Execution
 		impossible []store.Status
 	}{
-		"error":        {Query{Error: "boom"}, nil},
-		"error group":  {Query{ErrorGroup: "boom"}, nil},
-		"owed":         {Query{Narrowing: Narrowing{Owed: true}}, nil},
-		"expired":      {Query{Narrowing: Narrowing{Expired: new(true)}}, []store.Status{pending}},
-		"never ran":    {Query{NeverRan: true}, []store.Status{pending, failed}},
-		"kept steps":   {Query{Narrowing: Narrowing{KeptSteps: true}}, []store.Status{pending, skipped}},
-		"awaits retry": {Query{Narrowing: Narrowing{AwaitsRetry: true}}, []store.Status{failed, skipped}},
+		"error":       {Query{Error: "boom"}, &store.Execution{Status: pending, Error: "boom"}, nil},
+		"error group": {Query{ErrorGroup: "boom"}, &store.Execution{Status: failed, Error: "boom"}, nil},
+		"owed": {
+			Query{Narrowing: Narrowing{Owed: true}},
+			&store.Execution{Status: store.Status_STATUS_CANCELED, Reason: store.Reason_REASON_DEADLINE}, nil,
+		},
+		"expired": {
+			Query{Narrowing: Narrowing{Expired: new(true)}},
+			&store.Execution{Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_EXPIRED, Origin: byTrigger}, []store.Status{pending},
+		},
+		"never ran": {
+			Query{NeverRan: true},
+			&store.Execution{Status: skipped, Origin: store.Origin_ORIGIN_SCHEDULE}, []store.Status{pending, failed},
+		},
+		"kept steps": {
+			Query{Narrowing: Narrowing{KeptSteps: true}},
+			&store.Execution{Status: failed, Attempts: 2, AttemptsBeforeRedrive: 1, HasCheckpoint: true}, []store.Status{pending, skipped},
+		},
+		"awaits retry": {
+			Query{Narrowing: Narrowing{AwaitsRetry: true}},
+			&store.Execution{Status: pending, Wait: store.Wait_WAIT_INSTANT, Attempts: 1, Failures: 1}, []store.Status{failed, skipped},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newState(t)
 			s.buildIndex()
+			s.job("j")
 			for i, status := range append(c.impossible, succeeded) {
-				s.put("j", unreadable(&store.Execution{Due: int64(i + 1), Status: status}))
+				s.put("j", unreadable(&store.Execution{Due: int64(i + 2), Status: status}))
 			}
-			s.want(c.q, "")
+			c.match.Due = 1
+			exec := s.put("j", c.match)
+			if c.match.HasCheckpoint {
+				steps, err := proto.Marshal(&store.Steps{List: []*store.Step{{Name: "send", Error: &store.StepError{Attempt: 1}}}})
+				s.must(err)
+				s.must(s.write().PutCheckpoint("j", exec, &store.Checkpoint{Format: store.FormatSteps, Data: steps}))
+			}
+			s.want(c.q, "j@1")
 		})
 	}
 }
