@@ -125,17 +125,17 @@ var readsOfExecutions = []call{
 	},
 }
 
-// searches have no index, and find little.
+// searches have no index, and find little. Five jobs keep the payload of an item for user3, and one has failed for it.
 var searches = []call{
-	list("search payloads", chronos.Query{Payload: "user3@"}, "payload=user3@", "--payload-part user3@").growing(),
-	list("search payloads of finished items", chronos.Query{Job: "mail", Payload: "user3@"}, "job=mail&payload=user3@", "mail --payload-part user3@").growing(),
-	list("search errors", chronos.Query{Error: "user3@"}, "error=user3@", "--error-part user3@").growing(),
-	list("search an error group", chronos.Query{ErrorGroup: "refused"}, "error_group=refused", "--error refused").growing(),
-	list("search owed work", chronos.Query{Job: "mail", Owed: true}, "job=mail&owed=true", "mail --owed").growing(),
-	list("search what never ran", chronos.Query{NeverRan: true}, "never_ran=true", "--never-ran"),
-	list("search expired work", chronos.Query{Expired: new(true)}, "expired=true", "--expired").growing(),
-	list("search kept steps", chronos.Query{KeptSteps: true}, "kept_steps=true", "--kept-steps").growing(),
-	list("search by origin", chronos.Query{Origin: chronos.OriginBackfill}, "origin=backfill", "--origin backfill").growing(),
+	search("search payloads", 5, chronos.Query{Payload: "user3@"}, "payload=user3@", "--payload-part user3@").growing(),
+	search("search payloads of finished items", 0, chronos.Query{Job: "mail", Payload: "user3@"}, "job=mail&payload=user3@", "mail --payload-part user3@").growing(),
+	search("search errors", 1, chronos.Query{Error: "user3@"}, "error=user3@", "--error-part user3@").growing(),
+	search("search an error group", 0, chronos.Query{ErrorGroup: "refused"}, "error_group=refused", "--error refused").growing(),
+	search("search owed work", 0, chronos.Query{Job: "mail", Owed: true}, "job=mail&owed=true", "mail --owed").growing(),
+	search("search what never ran", 0, chronos.Query{NeverRan: true}, "never_ran=true", "--never-ran"),
+	search("search expired work", 0, chronos.Query{Expired: new(true)}, "expired=true", "--expired").growing(),
+	search("search kept steps", 0, chronos.Query{KeptSteps: true}, "kept_steps=true", "--kept-steps").growing(),
+	search("search by origin", 0, chronos.Query{Origin: chronos.OriginBackfill}, "origin=backfill", "--origin backfill").growing(),
 	{name: "search retries", grows: true, http: "GET /executions?awaits_retry=true"},
 	{name: "search replaced items", grows: true, http: "GET /executions?replaced=true"},
 	{name: "search by label", grows: true, http: "GET /executions?labels=rare", command: "runs --label rare"},
@@ -177,6 +177,13 @@ func list(name string, q chronos.Query, params, flags string) call {
 		name: name, http: method + " /executions?" + params, command: "runs " + flags,
 		inGo: func(e *env) error { return errOf(length(e.s.Executions(e.ctx, q))) },
 	}
+}
+
+// search is list with a check, in Go, of how many executions the query finds.
+func search(name string, want int, q chronos.Query, params, flags string) call {
+	c := list(name, q, params, flags)
+	c.inGo = func(e *env) error { return exactly(want)(length(e.s.Executions(e.ctx, q))) }
+	return c
 }
 
 func (c call) growing() call {
