@@ -326,7 +326,7 @@ bench-peers-short: # shows that every case still works
 	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
 
 bench-rates: # the highest rates, each for a minute: a queue that is filled in batches, and single triggers
-	GO=$(GO) system/bench/with-servers -case '^(queue|rate)$$' -engine '^(chronos|chronos-due|chronos-trigger|river|asynq)$$' -count 3 $(PEERS)
+	GO=$(GO) system/bench/with-servers -case '^(queue|rate)$$' -engine '^(chronos|chronos-trigger|river)$$' -count 3 $(PEERS)
 bench-late: # the delay of 10,000 jobs each second, in the first seconds of a process; without servers
 	$(GO) run -C system/bench ./peers -case '^late-many$$' -engine '^(chronos|robfig)$$' -warm 1s -late 6s -count 5 $(PEERS)
 
