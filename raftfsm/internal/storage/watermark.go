@@ -76,9 +76,8 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 }
 
 // detectAndRecordLoss returns the last entry that raft.db has lost, 0 if none. After damage, Bolt silently
-// goes back one transaction. If the watermark file says that transaction 8 stored entry 50, and raft.db
-// was found at transaction 7, then entry 50 is lost. So it is if transaction 8 ends before entry 50, because the disk has
-// dropped one of its pages.
+// goes back one transaction. If the watermark file names transaction 8 with entry 50, that entry is lost in two cases:
+// raft.db is at transaction 7, or it is at transaction 8 and ends before entry 50, because the disk lacks one of its pages.
 func (w *watermark) detectAndRecordLoss(foundTxID, foundIndex uint64) (lostIndex uint64, err error) {
 	appendTxID, appendedIndex, ok := w.read()
 	if !ok || foundTxID > appendTxID || (foundTxID == appendTxID && foundIndex >= appendedIndex) {
