@@ -129,8 +129,8 @@ type Options struct {
 	// A crash can repeat or lose a call, so for work that must not be lost, use [TypedJob.AfterFailure]. See
 	// https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#report-failures-to-sentry.
 	OnFailure func(x Execution, last Attempt)
-	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
-	// state. Default: none.
+	// Backups makes the scheduler write backups by itself. With Backups.Restore, it also restores the newest at a start
+	// without state. Default: none.
 	Backups *Backups
 	// Probes, if it is set, answers readiness and liveness probes for this scheduler, from the call of New on.
 	Probes *Probes

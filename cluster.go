@@ -77,8 +77,8 @@ type Cluster struct {
 	// removes it after twice Lease. A node that was only cut off then rejoins by itself, while Run goes on.
 	//
 	// The state lives only as long as a majority of the voters does. If all nodes end together, it is
-	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
-	// backup has its state. Close returns an error if that backup has failed.
+	// gone: set Options.Backups with Restore. The last node keeps its directory. It logs an error when it closes,
+	// unless a backup has its state. Close returns an error if that backup has failed.
 	//
 	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new node
 	// then writes a backup, and stops with ErrStopped. Its next start restores that backup, which may lack the old
