@@ -22,6 +22,7 @@
 //   - [TypedJob.Trigger] adds an item with options: a later time, a key against duplicates, or a group whose items run in order.
 //   - [Define] is Func and Queue with all options of a [Job], such as retries, a timeout and rate limits.
 //   - [TypedJob.Schedule] gives one customer a schedule.
+//   - [Step] and [Sleep] make a workflow of your function. [Await] waits for a signal, and [TypedJob.AwaitAll] for other items.
 //   - [Permanent] marks an error that shall not be retried.
 //   - [Scheduler.Executions] lists the history.
 //   - [Scheduler.Run] reports mistakes in the jobs, and runs them. [Scheduler.Close] ends all.
