@@ -49,7 +49,8 @@ func ownerOf(def *store.Definition) string {
 // If no node has the handler of such a job any more, Chronos cancels its executions after a minute or two. But it
 // keeps the job, and cancels nothing, if the job has any of these:
 //   - delayed items, grouped items, or items under Job.Parallel;
-//   - a backlog under OverlapQueue (the default for the items of [Define]), even of one item if that has a payload;
+//   - items that wait for their turn behind others;
+//   - under OverlapQueue (the default for the items of [Define]), even a single item if that has a payload;
 //   - in a job of Func or Define, an unfinished execution that has its own payload or a Key, or that no later
 //     run makes up for, as under MisfireAll;
 //   - executions that [Sleep], or that a pause holds.

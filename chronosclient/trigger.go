@@ -141,8 +141,9 @@ func (x executionJSON) triggered(req TriggerRequest, randomKey string) Execution
 	return x.execution()
 }
 
-// Trigger stores one item of a job, and returns its execution. The item is on disk when the call returns. The job's
-// overlap policy applies: Status says whether it was skipped. It needs the action trigger.
+// Trigger stores one item of a job, and returns its execution. The item is on disk when the call returns. By default,
+// it waits while the job is busy, unless it only asks to run the job: Status says whether it was skipped. It needs the
+// action trigger.
 func (c *Client) Trigger(ctx context.Context, job string, req TriggerRequest) (Execution, error) {
 	body, randomKey, err := c.encodeTrigger(req)
 	if err = cmp.Or(checkJob("job", job), err); err != nil {
