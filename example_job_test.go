@@ -86,7 +86,7 @@ func ExampleScheduler_Jobs() {
 	// dunning
 }
 
-// A paused job is not due. Trigger still runs it.
+// A paused job is not due, and its items wait.
 func ExampleScheduler_Pause() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
@@ -468,7 +468,7 @@ func ExampleScheduler_PauseWith() {
 	if err != nil {
 		panic(err)
 	}
-	x, err := s.Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("order-17")}) // runs after Resume
+	x, err := s.Trigger(ctx, "charge", chronos.TriggerRequest{}) // with HoldAll, even a run by hand waits for Resume
 	if err != nil {
 		panic(err)
 	}

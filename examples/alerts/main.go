@@ -133,7 +133,6 @@ func jobs(url string) []chronos.Job {
 		out = append(out, chronos.Job{
 			ID:      id,
 			Webhook: &chronos.Webhook{SecretURL: chronos.Secret(url + to.path)}, // reads, logs and errors do not show it
-			Overlap: chronos.OverlapQueue,                                       // else a message is skipped while an earlier one is sent or retried
 			Retry:   chronos.Retry{MaxAttempts: 10},                             // by default, a message is lost if the service fails once
 		})
 	}

@@ -82,8 +82,6 @@ func show(ctx context.Context, out io.Writer) (err error) {
 		ID: "invoice", Handler: "invoice", Payload: payload,
 		Schedule: chronos.Cron("0 6 1 * *"), // at 06:00 on the first of the month; today it is triggered
 		Retry:    chronos.Retry{MaxAttempts: 3},
-		// Each trigger has its own payload. By default, it is skipped while another runs or waits for a retry.
-		TriggerOverlap: chronos.OverlapAllowAll,
 	})
 	if err != nil {
 		return err
