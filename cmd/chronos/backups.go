@@ -32,7 +32,7 @@ func (c *command) backupsCommand() *cobra.Command {
 		Use: "list [DIRECTORY]", Short: "List the automatic backups",
 		Long: `List the automatic backups (chronos.Options.Backups) of the running program,
 whatever its store, or those in a directory. The first is the newest. A new
-scheduler restores the first that is not set aside.
+scheduler with Backups.Restore loads the first that is not set aside.
 
 To go back, stop all nodes, and start them with empty directories and with
 Backups.RestoreBefore. That takes the newest backup from before its time, so
