@@ -27,25 +27,53 @@ const (
 	eventKind     = 0x0f
 	eventInstants = 0x10
 	eventOfJob    = 0x20
+	eventOfItem   = 0x40 // its key is written as an itemKey. From feature level 10 on
 )
 
-// AppendEvent encodes ev and appends it to b, the List of an Events record. Time and IDs are stored
-// as differences from last, which is the previous event, or a zero Event for the first.
-func AppendEvent(b []byte, last, ev *Event) []byte {
+// EventWriter encodes the List of an Events record.
+type EventWriter struct {
+	List []byte
+	// PacksItems writes the key of an item in a quarter of its length. It needs feature level 10.
+	PacksItems bool
+
+	last     Event
+	lastItem itemKey
+}
+
+// Add appends an event. Its time and IDs are stored as differences from those of the event before.
+func (w *EventWriter) Add(ev *Event) {
 	flags := ev.Kind
 	if ev.Instants > 1 { // it stands for several due times
 		flags |= eventInstants
 	}
-	if ev.Exec == "" { // about a job, not an execution
+	item, isItem := parseItemKey(ev.Exec)
+	switch {
+	case ev.Exec == "":
 		flags |= eventOfJob
+	case isItem && w.PacksItems:
+		flags |= eventOfItem
 	}
-	b = append(b, flags)
-	b = binary.AppendVarint(b, ev.At-last.At)
-	b = appendText(b, last.Job, ev.Job)
-	if ev.Exec == "" {
-		return binary.AppendUvarint(b, ev.Version)
+	b := append(w.List, flags)
+	b = binary.AppendVarint(b, ev.At-w.last.At)
+	b = appendText(b, w.last.Job, ev.Job)
+	switch {
+	case flags&eventOfJob != 0:
+		b = binary.AppendUvarint(b, ev.Version)
+	case flags&eventOfItem != 0:
+		b = binary.AppendVarint(b, int64(item.due-w.lastItem.due))
+		b = binary.AppendVarint(b, int64(item.head-w.lastItem.head))
+		b = binary.BigEndian.AppendUint64(b, item.tail)
+		b = appendEventState(b, ev)
+		w.lastItem = item
+	default:
+		b = appendEventState(appendText(b, w.last.Exec, ev.Exec), ev)
 	}
-	b = appendText(b, last.Exec, ev.Exec)
+	w.List = b
+	w.last = *ev
+}
+
+// appendEventState appends what an event says about its execution.
+func appendEventState(b []byte, ev *Event) []byte {
 	b = append(b, byte(ev.Status))
 	b = binary.AppendUvarint(b, uint64(ev.Attempts))
 	if ev.Instants > 1 {
@@ -65,7 +93,7 @@ func appendText(b []byte, last, text string) []byte {
 
 var errEvents = errors.New("malformed list of events")
 
-// EventList decodes the events of a record, which AppendEvent has encoded. It returns an error if the
+// EventList decodes the events of a record, which an EventWriter has encoded. It returns an error if the
 // list is malformed, or does not have e.Count events.
 func EventList(e *Events) ([]Event, error) {
 	r := eventReader{rest: e.List}
@@ -82,11 +110,12 @@ func EventList(e *Events) ([]Event, error) {
 }
 
 type eventReader struct {
-	rest []byte
-	err  error
+	rest     []byte
+	err      error
+	lastItem itemKey
 }
 
-// event decodes the next event, as AppendEvent wrote it. Time and IDs are differences from last, the
+// event decodes the next event, as EventWriter.Add wrote it. Time and IDs are differences from last, the
 // previous event. Malformed input sets r.err.
 func (r *eventReader) event(last *Event) (ev Event) {
 	flags := r.uint8()
@@ -97,7 +126,14 @@ func (r *eventReader) event(last *Event) (ev Event) {
 		ev.Version = r.uvarint()
 		return ev
 	}
-	ev.Exec = r.text(last.Exec)
+	if flags&eventOfItem != 0 {
+		r.lastItem.due += uint64(r.varint())
+		r.lastItem.head += uint64(r.varint())
+		r.lastItem.tail = r.uint64()
+		ev.Exec = r.lastItem.String()
+	} else {
+		ev.Exec = r.text(last.Exec)
+	}
 	ev.Status = Status(r.uint8())
 	ev.Attempts = int32(r.uvarint())
 	if flags&eventInstants != 0 { // it stands for several due times; a count of 1 is never written
@@ -127,6 +163,17 @@ func (r *eventReader) uint8() uint8 {
 	b := r.rest[0]
 	r.rest = r.rest[1:]
 	return b
+}
+
+// uint64 returns the next eight bytes. If there are fewer, it sets r.err and returns 0.
+func (r *eventReader) uint64() uint64 {
+	if len(r.rest) < 8 {
+		r.fail()
+		return 0
+	}
+	v := binary.BigEndian.Uint64(r.rest)
+	r.rest = r.rest[8:]
+	return v
 }
 
 // varint returns the next signed number. On malformed input it sets r.err and returns 0.

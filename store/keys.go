@@ -257,7 +257,9 @@ func parseJobKey(prefix string, key []byte) (job, rest string, err error) {
 }
 
 // timeText encodes a time in the ID of an execution, as 13 characters that sort as the times do.
-var timeText = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
+var timeText = base32.NewEncoding(timeDigits).WithPadding(base32.NoPadding)
+
+const timeDigits = "0123456789abcdefghijklmnopqrstuv"
 
 // ExecutionKey returns the key of an execution within its job: the due time, by which keys sort,
 // and then its origin. An execution has the same key on every node and in every attempt.

@@ -50,8 +50,9 @@ func TestOldEventsAreHistory(t *testing.T) {
 	const now = int64(time.Hour)
 	tx := state.Begin()
 	for i, age := range []time.Duration{3 * time.Minute, 2 * time.Minute, 2 * time.Second, 0} {
-		list := store.AppendEvent(nil, &store.Event{}, &store.Event{At: now - int64(age), Job: "job"})
-		err = errors.Join(err, tx.PutEvents(uint64(i+1), &store.Events{Count: 1, List: list}))
+		var w store.EventWriter
+		w.Add(&store.Event{At: now - int64(age), Job: "job"})
+		err = errors.Join(err, tx.PutEvents(uint64(i+1), &store.Events{Count: 1, List: w.List}))
 	}
 	var found *Survey
 	err = errors.Join(err, tx.Commit(), state.View(func(r *store.Reader) (err error) {

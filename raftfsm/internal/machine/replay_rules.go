@@ -323,6 +323,8 @@ const (
 	pausesKeepTheirEnds
 	// The followers of failures also run after an item that has expired or missed its deadline.
 	lateItemsAreFollowed
+	// An event has the key of an item as numbers.
+	eventsPackItems
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -22,16 +22,13 @@ func (f *fixture) putHistory(t *testing.T) (count func() int) {
 	const records, perRecord = 100, 100
 	f.commit(t, func(tx *store.Tx) (err error) {
 		for i := range uint64(records) {
-			rec := &store.Events{Count: perRecord}
-			last := &store.Event{}
+			var w store.EventWriter
 			for range perRecord {
 				name := make([]byte, 98)
 				_, _ = rand.Read(name)
-				next := &store.Event{At: 1, Job: hex.EncodeToString(name)}
-				rec.List = store.AppendEvent(rec.List, last, next)
-				last = next
+				w.Add(&store.Event{At: 1, Job: hex.EncodeToString(name)})
 			}
-			err = errors.Join(err, tx.PutEvents(i*perRecord+1, rec))
+			err = errors.Join(err, tx.PutEvents(i*perRecord+1, &store.Events{Count: perRecord, List: w.List}))
 		}
 		return err
 	})

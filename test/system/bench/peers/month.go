@@ -159,11 +159,12 @@ func addEarlierEvents(st *store.Store) error {
 // times.
 func addEvents(tx *store.Tx, rec *store.Events, earlier time.Duration) error {
 	events, err := store.EventList(rec)
-	moved, last := &store.Events{}, store.Event{}
+	moved, w := &store.Events{}, store.EventWriter{PacksItems: true}
 	for _, ev := range events {
 		ev.At -= int64(earlier)
 		if ev.Exec != "" {
-			moved.List, last = store.AppendEvent(moved.List, &last, &ev), ev
+			w.Add(&ev)
+			moved.List = w.List
 			moved.Count++
 		}
 	}
