@@ -103,8 +103,9 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer, isShortLived func(memo
 	return isDeferred, count
 }
 
-// shortLivedIn returns a function that reports whether a change of a layer belongs to an active execution. With
-// queues, so do the items in a line. Call it in ascending order of keys. A wrong answer costs only time.
+// shortLivedIn returns a function that reports whether a change of a layer belongs to an active execution, or has
+// the answers to commands. With queues, the items in a line count as active. Call it in ascending order of keys. A wrong answer
+// costs only time.
 func shortLivedIn(l *memory.Layer, queues bool) func(memory.Change) bool {
 	// An execution is active if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
 	// of record needs its own.
@@ -118,7 +119,7 @@ func shortLivedIn(l *memory.Layer, queues bool) func(memory.Change) bool {
 	return func(c memory.Change) bool {
 		kind := segmentOf(c.Key)
 		switch string(kind) {
-		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
+		case prefixActive, prefixWaiting, prefixGroups, prefixLocks, prefixResults:
 			return true
 		case prefixMembers:
 			_, inJob, _ := bytes.Cut(c.Key, []byte{0})
