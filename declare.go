@@ -50,7 +50,7 @@ func ownerOf(def *store.Definition) string {
 // keeps the job, and cancels nothing, if the job has any of these:
 //   - delayed items, grouped items, or items under Job.Parallel;
 //   - items that wait for their turn behind others;
-//   - under OverlapQueue (the default for the items of [Define]), even a single item if that has a payload;
+//   - even a single item if that has a payload, and would wait behind others, as items do by default;
 //   - in a job of Func or Define, an unfinished execution that has its own payload or a Key, or that no later
 //     run makes up for, as under MisfireAll;
 //   - executions that [Sleep], or that a pause holds.

@@ -345,7 +345,7 @@ func isIrreplaceable(x *store.Execution) bool {
 	return x.GetHasPayload() || x.GetKey() != "" || x.GetObligation() == store.Obligation_OBLIGATION_OWED
 }
 
-// isItemOfQueue reports whether an execution has its own payload, and OverlapQueue is the policy that applies to it.
+// isItemOfQueue reports whether an execution has its own payload, and waits for its turn if its job is busy.
 func isItemOfQueue(def *store.Definition, x *store.Execution) bool {
 	policy := def.Overlap
 	switch {
@@ -354,7 +354,7 @@ func isItemOfQueue(def *store.Definition, x *store.Execution) bool {
 	case def.HasTriggerOverlap:
 		policy = def.TriggerOverlap
 	}
-	return x.HasPayload && policy == store.Overlap_OVERLAP_QUEUE
+	return x.HasPayload && (x.WaitsForTurn || policy == store.Overlap_OVERLAP_QUEUE)
 }
 
 // canRun reports whether a node has a job's handler, and the labels that the job asks for. A node

@@ -158,13 +158,30 @@ func TestRedriveRunsTheFailedItemsOfARetiredJob(t *testing.T) {
 func TestRetiredJobWithoutHandlerKeepsItsPayloads(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.Start()
-		declare(r, "app", chronos.Job{ID: "job", Handler: "h"}, hourly("kept"))
+		declare(r, "app", chronos.Job{ID: "job", Handler: "h", TriggerOverlap: chronos.OverlapSkip}, hourly("kept"))
 		id := triggerMany(r, 1, chronos.TriggerRequest{})[0]
 		declare(r, "app", hourly("kept"))
 		r.AdvanceTo("00:05:00")
 		wantJobs(r, "kept:app:1")
 		r.MustHandle(rig.Succeed)
 		wantRedriven(r, id, "0")
+	})
+}
+
+func TestRetiredJobWithoutHandlerKeepsItsOnlyItem(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.Start()
+		declare(r, "app", chronos.Job{ID: "job", Handler: "h"}, hourly("kept"))
+		triggerMany(r, 1, chronos.TriggerRequest{})
+		declare(r, "app", hourly("kept"))
+		r.AdvanceTo("00:05:00")
+		if why := r.Status().Trouble["job"]; !strings.Contains(why, "no node can run") {
+			t.Errorf("the status says %q", why)
+		}
+		r.MustHandle(rig.Succeed)
+		r.AdvanceTo("00:10:00")
+		wantInOrder(r, 1)
+		wantJobs(r, "kept:app:1")
 	})
 }
 
