@@ -58,6 +58,7 @@ type janitor struct {
 	mu      sync.Mutex
 	running bool // run is active; otherwise observe notes nothing
 	news    news
+	flow    flow
 	// expiredKeys is an upper bound for the keys of the records that pruneExpired may have seen, "" before its
 	// first scan.
 	expiredKeys string
@@ -83,11 +84,13 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 		return false
 	}
 	j.news.stateReplaced = j.news.stateReplaced || replacesState(eff)
+	j.flow.pruned += eff.Pruned
 	for i := range eff.Changes {
 		c := &eff.Changes[i]
 		if c.Kind != raftfsm.ExecutionEnded {
 			continue
 		}
+		j.flow.noteEnd(c.Job)
 		j.news.jobsWithEndedRuns.add(c.Job)
 		success := c.Execution.PreviousSuccessUpTo
 		if raftfsm.NoPreviousSuccess < success && success < j.expiredKeys {
@@ -191,38 +194,6 @@ func (j *janitor) giveWay(ctx context.Context) {
 	for j.patience > 0 && j.behind() > 0 && sleep.For(ctx, giveWayStep) == nil {
 		j.patience -= giveWayStep
 	}
-}
-
-// commitUntilDone commits the commands of queue in batches. One command does limited work, so it goes to
-// the end of the queue again while it has work left.
-func (j *janitor) commitUntilDone(ctx context.Context, queue []*raftfsm.Command) error {
-	const commandsPerBatch = 100
-	for len(queue) > 0 {
-		batch := queue[:min(len(queue), commandsPerBatch)]
-		results, err := j.cfg.Propose(ctx, batch)
-		if err != nil {
-			return err
-		}
-		queue = queue[len(batch):]
-		for i, res := range results {
-			if hasWorkLeft(batch[i], res) {
-				queue = append(queue, batch[i])
-			}
-		}
-	}
-	return nil
-}
-
-// hasWorkLeft reports whether a Prune or Delete command has to be sent again, because each does limited
-// work. A Prune reports how many old records it removed; at its limit, more may remain. A Delete
-// reports how many executions of its job are left.
-func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
-	if prune := cmd.GetPrune(); prune != nil {
-		removed := res.Count
-		return removed > 0 && removed >= uint64(prune.Limit)
-	}
-	executionsLeft := res.Count
-	return executionsLeft > 0
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the given jobs

@@ -17,6 +17,7 @@ type Effects struct {
 	Freed       []string   // jobs whose last unfinished execution ended
 	More        bool       // work was left for the next entry: propose a Barrier
 	JobBytes    int        // about how many bytes of jobs' payloads were read, and stay in memory until the commit
+	Pruned      int        // how many records of executions retention has removed
 	LogTime     int64
 	Opened      []Opened
 	Expired     []Opened // sessions that were ended

@@ -127,6 +127,7 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}
+		e.eff.Pruned++
 	}
 	return nil, nil
 }

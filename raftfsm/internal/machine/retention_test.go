@@ -301,6 +301,21 @@ func TestRetentionOfManyItemsTakesLinearWork(t *testing.T) {
 	}
 }
 
+// The planner sets the pace of retention by that number, because the result only says whether to go on.
+func TestPruneCountsWhatItRemoves(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "absent", Overlap: allowAll})
+	b.trigger(30, &command.Trigger{})
+	b.commit(&command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: "j", DropTriggers: true}}})
+	tx := b.f.st.Begin()
+	defer tx.Discard()
+	var eff command.Effects
+	b.applyBounded("Prune", tx, &eff, []*command.Command{{Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Keep: 10}}}})
+	if eff.Pruned != 20 {
+		t.Errorf("it has counted %d of 20", eff.Pruned)
+	}
+}
+
 // Retention comes back to a record that was unfinished at its last scan, and to a record that did not fit into its
 // budget.
 func TestRetentionComesBackToWhatItHasPassed(t *testing.T) {
