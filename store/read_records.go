@@ -309,8 +309,9 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 		return err
 	}
 	defer sc.Close()
-	t.scans++ // makes writes fail during the scan
-	defer func() { t.scans-- }()
+	outer := t.running
+	t.running = sc // makes writes fail during the scan
+	defer func() { t.running = outer }()
 	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
 		if bytes.Equal(key, start) { // the scan includes its start
 			return true, nil

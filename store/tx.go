@@ -28,11 +28,11 @@ type Tx struct {
 	view         *memory.View
 	cache        *txCache
 	applied      *Applied
-	dirtyRecords int   // how many records it has written
-	bytes        int   // their keys and values, roughly
-	steps        int   // see Steps
-	scans        int   // running scans
-	endErr       error // what calls return once the transaction has ended
+	dirtyRecords int          // how many records it has written
+	bytes        int          // their keys and values, roughly
+	steps        int          // see Steps
+	running      *memory.Scan // the innermost scan, nil if none runs
+	endErr       error        // what calls return once the transaction has ended
 	staging      staging
 
 	backlogChanges map[uint32]int64 // see TakeBacklogChanges
@@ -185,7 +185,7 @@ func (t *Tx) Delete(key []byte) error { return t.set(key, nil) }
 // set changes a record within the transaction; a nil value deletes it. It saves the previous value
 // for Undo.
 func (t *Tx) set(key, value []byte) error {
-	if t.scans > 0 { // a scan's callback may not write
+	if t.running != nil { // a scan's callback may not write
 		return errScanning
 	}
 	if err := writableKey(key); err != nil {
@@ -264,12 +264,21 @@ func (t *Tx) scan(prefix, start []byte, fn func(key []byte, decode func(Message)
 		return err
 	}
 	defer sc.Close()
-	t.scans++ // makes writes fail until the scan ends
+	outer := t.running
+	t.running = sc // makes writes fail until the scan ends
 	defer func() {
-		t.scans--
+		t.running = outer
 		t.steps += sc.Passed
 	}()
 	return sc.Each(fn)
+}
+
+// WillChangeScanned says, in the callback of a scan, that the caller will change or delete the present record after the scan. A write
+// needs the old value, and this saves reading it from Badger again.
+func (t *Tx) WillChangeScanned() {
+	if key := t.running.Key; t.cache.find(key) == nil {
+		t.cache.remember(key, bytes.Clone(t.running.Value))
+	}
 }
 
 // asSortedChanges converts the transaction's own writes to the form in which a scan merges them with the

@@ -129,7 +129,15 @@ func runBatch(t *testing.T, r *rand.Rand, s *Store, m model, committed *model) {
 		default:
 			prefix, from := randomBounds(r)
 			limit := 1 + r.IntN(50)
-			if got, want := m.collect(t, tx.Scan, prefix, from, limit), first(m.from(prefix, from), limit); !slices.Equal(got, want) {
+			scan := func(prefix, from []byte, fn func([]byte, func(Message) error) (bool, error)) error {
+				return tx.Scan(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
+					if r.IntN(2) == 0 { // it is only a hint
+						tx.WillChangeScanned()
+					}
+					return fn(key, decode)
+				})
+			}
+			if got, want := m.collect(t, scan, prefix, from, limit), first(m.from(prefix, from), limit); !slices.Equal(got, want) {
 				t.Fatalf("scan %q from %q: %q, want %q", prefix, from, got, want)
 			}
 		}

@@ -259,6 +259,7 @@ func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
 			return false, nil
 		}
 		p.selectForRemoval(exec, x)
+		e.tx.WillChangeScanned()
 		return true, nil
 	})
 	if err != nil || p.stoppedEarly {
