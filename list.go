@@ -161,31 +161,43 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 }
 
 // readExecution reads one record of the ledger by its key.
-func (s *Scheduler) readExecution(job, exec string) (x Execution, err error) {
-	err = s.view(func(r *store.Reader) error {
-		x, err = s.executionIn(r, job, exec)
+//
+// It converts the row only after the read, because an Execution is large. With some in the frames below the read, the stack of each
+// caller of Trigger would double in each call, and the garbage collector would halve it again while the caller waits.
+func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
+	var row ledger.Row
+	err := s.view(func(r *store.Reader) (err error) {
+		row, err = s.rowIn(r, job, exec)
 		return err
 	})
-	if err == nil && x.ID == "" {
+	if err == nil && row.Record == nil {
 		err = noExecution(store.JoinID(job, exec))
 	}
-	return x, err
-}
-
-// executionIn reads an execution, with the reason why it waits. It returns the zero Execution if there is none.
-func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, error) {
-	x, err := r.Execution(job, exec)
-	if x == nil {
-		return Execution{}, err
-	}
-	if x.Standby > 0 && s.dispatcher.Started(store.JoinID(job, exec), x.Token) { // the state learns that one commit later
-		x.Standby = 0
-	}
-	row, err := ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
 	if err != nil {
 		return Execution{}, err
 	}
 	return executionOfRow(row), nil
+}
+
+// executionIn reads an execution. It returns the zero Execution if there is none.
+func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, error) {
+	row, err := s.rowIn(r, job, exec)
+	if err != nil || row.Record == nil {
+		return Execution{}, err
+	}
+	return executionOfRow(row), nil
+}
+
+// rowIn reads an execution, with the reason why it waits. The row has no Record if there is none.
+func (s *Scheduler) rowIn(r *store.Reader, job, exec string) (ledger.Row, error) {
+	x, err := r.Execution(job, exec)
+	if x == nil {
+		return ledger.Row{}, err
+	}
+	if x.Standby > 0 && s.dispatcher.Started(store.JoinID(job, exec), x.Token) { // the state learns that one commit later
+		x.Standby = 0
+	}
+	return ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
 }
 
 func executionOfRow(row ledger.Row) Execution {
