@@ -107,7 +107,7 @@ func (b *oneSyncBolt) prepare(f *os.File) error {
 		return err
 	}
 	older, _ := file.readMeta(int64(newer.pageSize) - newer.offset()) // zero if it is damaged
-	if newer.hasSum && older.hasSum && newer.root != older.root && !file.wasAcknowledged(filepath.Dir(f.Name()), newer, older) {
+	if newer.hasSum && older.hasSum && !file.wasAcknowledged(filepath.Dir(f.Name()), newer, older) {
 		if err := b.writeAgain(file.size, newer, older); err != nil {
 			return err
 		}
@@ -115,13 +115,16 @@ func (b *oneSyncBolt) prepare(f *os.File) error {
 	return b.file.Sync()
 }
 
-// writeAgain writes the pages of the newer transaction as they are, so that the next sync includes them. If the older tree is
-// not whole, a later transaction has begun, and so the newer one is on disk.
+// writeAgain writes the pages of the newer transaction as they are, so that the next sync includes them. Even an empty one
+// must be on disk, because the next transaction overwrites the older meta page.
 func (b *oneSyncBolt) writeAgain(size int64, newer, older boltHeader) error {
 	echo := &echoingFile{file: b.file}
-	if tree, err := sumOfTree(b.file, size, older); err == nil {
-		tree.file = echo
-		_ = tree.follow(newer) // reads exactly the pages that the older tree lacks
+	if newer.root != older.root {
+		// If the older tree is not whole, a later transaction has begun, and so the newer one is on disk.
+		if tree, err := sumOfTree(b.file, size, older); err == nil {
+			tree.file = echo
+			_ = tree.follow(newer) // reads exactly the pages that the older tree lacks
+		}
 	}
 	_, err := echo.ReadAt(make([]byte, len(newer.page)), newer.offset())
 	return errors.Join(err, echo.writeErr)

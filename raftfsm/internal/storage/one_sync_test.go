@@ -159,6 +159,29 @@ func TestStartWritesAnUnconfirmedAppendAgain(t *testing.T) {
 	}
 }
 
+// A start's sync fails, and its process is killed. The next start overwrites the meta page of the last append, and the
+// power fails before the sum is written. The disk then needs the meta page of the first start.
+func TestStartWritesAnEmptyTransactionAgain(t *testing.T) {
+	l := newOneSyncLog(t, 3)
+	onDisk := l.read(logName)
+	must(t, l.Close())
+	l.start()
+	must(t, l.Close())
+
+	synced := false
+	l.cfg.wrapLogFile = func(f syncedFile) syncedFile { return replayedWrites{f, onDisk, &synced} }
+	l.start()
+	h, err := newestMetaIn(l.path)
+	must(t, errors.Join(err, l.Close(), removeWatermark(l.cfg.Dir)))
+	clear(h.page[metaSumAt:])
+	copy(onDisk[h.offset():], h.page[:])
+	l.write(logName, onDisk)
+
+	if found := l.start(); len(found.entries) != 3 {
+		t.Errorf("of three acknowledged entries, the log has %v", found)
+	}
+}
+
 // Bolt reports a full disk before it writes the meta page.
 func TestAFullDiskDoesNotEndWriting(t *testing.T) {
 	l := newOneSyncLog(t, 3)
