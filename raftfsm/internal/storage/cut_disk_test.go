@@ -3,18 +3,23 @@ package storage
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 )
 
 const sectorSize = 512
 
-var errCrashed = errors.New("the process has ended")
+var (
+	errCrashed    = errors.New("the process has ended")
+	errDiskFailed = errors.New("the disk has failed")
+)
 
 // cutDisk is the disk below a raft.db and its watermark; the real files stand for the page cache. Bolt's writes cannot be
 // intercepted, so it finds them by comparison, whenever the log itself writes or syncs.
@@ -29,9 +34,11 @@ type cutDisk struct {
 	spare      []byte           // memory for the next one
 	unsynced   map[int][][]byte // by offset: each content that a sector has had since the last sync
 	watermarks [][]byte         // each content that the file has had; nil stands for no file
+	forgotten  map[int]bool     // by offset: pages that a failed sync has left in the cache, as if they were on disk
 
 	stepsLeft int // until the process ends; 0: it does not
 	hasEnded  bool
+	callsLeft int // until a write or a sync fails; 0: none does
 }
 
 func must(t testing.TB, err error) {
@@ -56,7 +63,7 @@ func (d *cutDisk) compare() {
 	must(d.t, err)
 	if d.file == nil || !os.SameFile(d.file, info) { // a new file is synced before it gets its name
 		d.file, d.synced, d.cached = info, bytes.Clone(now), bytes.Clone(now)
-		d.unsynced, d.watermarks = map[int][][]byte{}, [][]byte{nil}
+		d.unsynced, d.watermarks, d.forgotten = map[int][][]byte{}, [][]byte{nil}, map[int]bool{}
 	}
 	d.cached = extended(d.cached, len(now))
 	for at := 0; at < len(now); at += sectorSize {
@@ -65,9 +72,40 @@ func (d *cutDisk) compare() {
 		}
 	}
 	d.cached, d.spare = now, d.cached
+	for at := range d.unsynced {
+		d.remember(pageOf(at))
+	}
 	if mark, _ := os.ReadFile(d.watermarkPath()); !bytes.Equal(mark, d.watermarks[len(d.watermarks)-1]) {
 		d.watermarks = append(d.watermarks, mark)
 	}
+}
+
+func pageOf(offset int) int { return offset - offset%os.Getpagesize() }
+
+// remember lets the next sync include all of a forgotten page, because something was written to it.
+func (d *cutDisk) remember(page int) {
+	for at := page; d.forgotten[page] && at < page+os.Getpagesize(); at += sectorSize {
+		d.unsynced[at] = append(d.unsynced[at], bytes.Clone(d.cached[at:at+sectorSize]))
+	}
+	delete(d.forgotten, page)
+}
+
+// evict lets the cache read the forgotten pages from the disk again.
+func (d *cutDisk) evict() {
+	if len(d.forgotten) == 0 {
+		return
+	}
+	d.compare()
+	f, err := os.OpenFile(d.logPath(), os.O_WRONLY, 0)
+	must(d.t, err)
+	for page := range d.forgotten {
+		onDisk := d.synced[page:][:os.Getpagesize()]
+		copy(d.cached[page:], onDisk)
+		_, err = f.WriteAt(onDisk, int64(page))
+		must(d.t, err)
+	}
+	clear(d.forgotten)
+	must(d.t, f.Close())
 }
 
 func extended(b []byte, length int) []byte { return append(b, make([]byte, max(length-len(b), 0))...) }
@@ -92,13 +130,26 @@ func (d *cutDisk) step() error {
 	return nil
 }
 
-// cutPower leaves in the files what the disk has: any of the unsynced sectors, each with any of its contents, and any
-// watermark since the last cut.
-func (d *cutDisk) cutPower() {
-	d.compare()
-	if d.rng.IntN(4) > 0 { // the new length
-		d.synced = extended(d.synced, len(d.cached))
+// failure returns an error if this write or sync is to fail. The process may be killed before it can act on that.
+func (d *cutDisk) failure() error {
+	if d.callsLeft--; d.callsLeft != 0 {
+		return nil
 	}
+	d.hasEnded = d.rng.IntN(2) == 0
+	return fmt.Errorf("%w: %w", errDiskFailed, []error{syscall.EIO, syscall.ENOSPC}[d.rng.IntN(2)])
+}
+
+// failSync writes any of the unsynced sectors, and forgets the others, as Linux does.
+func (d *cutDisk) failSync() {
+	d.synced = extended(d.synced, len(d.cached))
+	for at := range d.unsynced {
+		d.forgotten[pageOf(at)] = true
+	}
+	d.keepAnySectors()
+}
+
+// keepAnySectors writes any of the unsynced sectors, each with any of its contents.
+func (d *cutDisk) keepAnySectors() {
 	offsets := slices.Sorted(maps.Keys(d.unsynced))
 	keeps := d.chooseSectors(offsets)
 	for _, at := range offsets {
@@ -108,6 +159,16 @@ func (d *cutDisk) cutPower() {
 		}
 	}
 	clear(d.unsynced)
+}
+
+// cutPower leaves in the files what the disk has: any of the unsynced sectors, and any watermark since the last cut.
+func (d *cutDisk) cutPower() {
+	d.compare()
+	if d.rng.IntN(4) > 0 { // the new length
+		d.synced = extended(d.synced, len(d.cached))
+	}
+	d.keepAnySectors()
+	clear(d.forgotten)
 	d.cached = append(d.cached[:0], d.synced...)
 	f, err := os.OpenFile(d.logPath(), os.O_WRONLY, 0) // without O_TRUNC, for which ext4 writes the file at once
 	must(d.t, err)
@@ -148,12 +209,26 @@ func (f fileOnCutDisk) WriteAt(p []byte, at int64) (int, error) {
 	if err := f.disk.step(); err != nil {
 		return 0, err
 	}
-	return f.syncedFile.WriteAt(p, at)
+	if err := f.disk.failure(); err != nil {
+		return 0, err
+	}
+	n, err := f.syncedFile.WriteAt(p, at)
+	if len(f.disk.forgotten) > 0 { // a comparison misses a write that changes nothing
+		f.disk.compare()
+		for page := pageOf(int(at)); page < int(at)+n; page += os.Getpagesize() {
+			f.disk.remember(page)
+		}
+	}
+	return n, err
 }
 
 func (f fileOnCutDisk) Sync() error {
 	f.disk.compare()
 	if err := f.disk.step(); err != nil {
+		return err
+	}
+	if err := f.disk.failure(); err != nil {
+		f.disk.failSync()
 		return err
 	}
 	f.disk.sync()

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -101,7 +103,7 @@ func newLogIn(t testing.TB, dir string) *Config {
 }
 
 // cutStory is the life of one log, which does all that Raft does to that of a leader or follower. Its process ends at
-// random steps, by a kill or a power cut.
+// random steps, by a kill or a power cut, or when the disk fails.
 type cutStory struct {
 	*cutDisk
 	cfg     *Config
@@ -115,7 +117,7 @@ type cutStory struct {
 	*cutCounts
 }
 
-type cutCounts struct{ cuts, cutsInStarts, kills, dropped, keptUnacknowledged int }
+type cutCounts struct{ cuts, cutsInStarts, kills, diskFailures, fullDisks, dropped, keptUnacknowledged int }
 
 // Write counts the lines that a start logs.
 func (c *cutCounts) Write(line []byte) (int, error) {
@@ -134,6 +136,14 @@ func startWithOneSync(s *cutStory) (*LogStore, logModel, error) {
 		}
 	}
 	return log, m, err
+}
+
+// startOnFailingDisk is startWithOneSync, and lets a write or a sync of some processes fail.
+func startOnFailingDisk(s *cutStory) (*LogStore, logModel, error) {
+	if s.stepsLeft > 0 && s.rng.IntN(3) == 0 {
+		s.callsLeft = 1 + s.rng.IntN(s.stepsLeft)
+	}
+	return startWithOneSync(s)
 }
 
 // cutPowerOften plays stories until they have had so many power cuts, and returns their faults.
@@ -163,10 +173,16 @@ func (s *cutStory) play(untilCut int) error {
 		s.hasEnded = false
 		s.stepsLeft = 1 + s.rng.IntN([]int{8, 30, 30}[s.rng.IntN(3)])
 		err := s.live()
-		if !errors.Is(err, errCrashed) {
+		hasFailed := errors.Is(err, errDiskFailed)
+		if hasFailed {
+			s.diskFailures++
+		} else if !errors.Is(err, errCrashed) {
 			return err
 		}
 		if s.rng.IntN(4) == 0 {
+			s.evict()
+		}
+		if hasFailed || s.rng.IntN(4) == 0 {
 			s.kills++
 			continue
 		}
@@ -195,14 +211,23 @@ func (s *cutStory) live() error {
 			s.acknowledged = s.attempted
 		}
 	}
+	if errors.Is(err, errDiskFailed) && s.log.SetUint64([]byte("Further"), 1) == nil {
+		return errors.New("the log writes on after a failure")
+	}
 	return err
 }
 
 func (s *cutStory) open() error {
-	s.log = nil
+	s.log, s.callsLeft = nil, 0
 	log, found, err := s.start(s)
 	if err != nil {
 		return err
+	}
+	if len(s.forgotten) > 0 {
+		s.evict() // or a comparison would miss that Bolt writes a forgotten page again with the same content
+		if !s.hasRightSum() {
+			return errors.Join(fmt.Errorf("%w: it builds on pages that are not on disk", errSilentlyWrong), log.Close())
+		}
 	}
 	if !found.equal(s.acknowledged) {
 		if !found.equal(s.attempted) {
@@ -214,6 +239,14 @@ func (s *cutStory) open() error {
 	return nil
 }
 
+// hasRightSum reports whether the newest tree in the cache is the one that was written.
+func (s *cutStory) hasRightSum() bool {
+	file := &boltFile{f: bytes.NewReader(s.cached), size: int64(len(s.cached))}
+	h, _ := file.newestMeta()
+	excess, ok := file.excess(h)
+	return ok && excess == 0
+}
+
 // change makes one random write.
 func (s *cutStory) change() error {
 	entries := s.acknowledged.entries
@@ -223,6 +256,8 @@ func (s *cutStory) change() error {
 		s.attempted.settings = maps.Clone(s.acknowledged.settings)
 		s.attempted.settings[key]++
 		return s.log.SetUint64([]byte(key), s.attempted.settings[key])
+	case kind < 20 && s.log.syncs == oneSync:
+		return s.runOutOfSpace()
 	case kind < 75 || len(entries) < 2:
 		return s.append()
 	case kind < 90: // a new leader has other entries
@@ -240,6 +275,32 @@ func (s *cutStory) change() error {
 		replace: func(_ string, rename func() error) error { return rename() },
 	}
 	return w.run(context.Background())
+}
+
+// runOutOfSpace is a transaction that a full disk ends. It has written to some free pages, and not to its meta page.
+func (s *cutStory) runOutOfSpace() error {
+	s.fullDisks++
+	f, err := os.OpenFile(s.logPath(), os.O_RDWR, 0)
+	must(s.t, err)
+	defer f.Close()
+	file := &boltFile{f: f, size: math.MaxInt64}
+	if err := file.checkPages(); err != nil {
+		return fmt.Errorf("%w: %w", errRefused, err)
+	}
+	err = s.log.backend.(*oneSyncBolt).commit(func() error {
+		rng := rand.New(rand.NewPCG(s.rng.Uint64(), 0))
+		for page, isUsed := range file.usedPages {
+			if page > 1 && !isUsed && rng.IntN(2) == 0 {
+				_, err := f.WriteAt(bytes.Repeat([]byte{byte(rng.Uint32())}, file.pageSize), int64(page*file.pageSize))
+				must(s.t, err)
+			}
+		}
+		return syscall.ENOSPC
+	})
+	if err = s.log.writeError("append to the log", err); !errors.Is(err, store.ErrDiskFull) {
+		return err
+	}
+	return nil
 }
 
 func (s *cutStory) append() error {
@@ -261,10 +322,10 @@ func (s *cutStory) append() error {
 // write that was under way is whole or absent. A seed repeats the choices, but Bolt picks its free pages at random.
 func TestPowerCutsOfTheLog(t *testing.T) {
 	t.Parallel()
-	counts, err := cutPowerOften(t, *logCuts, startWithOneSync, func(err error) bool { return err != nil })
+	counts, err := cutPowerOften(t, *logCuts, startOnFailingDisk, func(err error) bool { return err != nil })
 	must(t, err)
 	t.Logf("%+v", counts)
-	if counts.dropped == 0 || counts.keptUnacknowledged == 0 || counts.cutsInStarts == 0 {
+	if counts.dropped == 0 || counts.keptUnacknowledged == 0 || counts.cutsInStarts == 0 || counts.diskFailures == 0 || counts.fullDisks == 0 {
 		t.Error("a kind of cut is missing")
 	}
 }
@@ -327,6 +388,31 @@ func TestPowerCutsControlInStart(t *testing.T) {
 		}
 		return startWithOneSync(s)
 	}
+	mustBeCaught(t, start)
+}
+
+// echolessFile ignores writes that change nothing.
+type echolessFile struct{ syncedFile }
+
+func (f echolessFile) WriteAt(p []byte, at int64) (int, error) {
+	have := make([]byte, len(p))
+	if _, err := f.ReadAt(have, at); err == nil && bytes.Equal(have, p) {
+		return len(p), nil
+	}
+	return f.syncedFile.WriteAt(p, at)
+}
+
+// TestPowerCutsControlAfterFailure: the cuts must find the fault of a start that trusts the cache after a failed sync.
+func TestPowerCutsControlAfterFailure(t *testing.T) {
+	t.Parallel()
+	mustBeCaught(t, func(s *cutStory) (*LogStore, logModel, error) {
+		s.cfg.wrapLogFile = func(f syncedFile) syncedFile { return echolessFile{s.wrap(f)} }
+		return startOnFailingDisk(s)
+	})
+}
+
+func mustBeCaught(t *testing.T, start func(*cutStory) (*LogStore, logModel, error)) {
+	t.Helper()
 	isCaught := func(err error) bool { return errors.Is(err, errRefused) || errors.Is(err, errSilentlyWrong) }
 	counts, err := cutPowerOften(t, 20_000, start, isCaught)
 	if !isCaught(err) {
