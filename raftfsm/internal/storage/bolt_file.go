@@ -153,6 +153,13 @@ func (b *boltFile) newestMeta() (boltHeader, error) {
 	return boltHeader{}, err
 }
 
+// metas returns both meta pages. Each is zero if it is damaged.
+func (b *boltFile) metas() (newer, older boltHeader) {
+	newer, _ = b.newestMeta()
+	older, _ = b.readMeta(int64(newer.pageSize) - newer.offset())
+	return newer, older
+}
+
 // hasBothMetas reports whether both meta pages are valid.
 func (b *boltFile) hasBothMetas(pageSize int) bool {
 	_, errFirst := b.readMeta(0)

@@ -19,7 +19,7 @@ func Detach(cfg Config) (node string, err error) {
 	r := newRecovery(&cfg)
 	defer func() { err = errors.Join(err, r.release()) }()
 	steps := []func() error{
-		r.lockDir, r.dropUnfinishedWrite, r.openDiskGuard, r.detectCrashLoop, r.findStrays, r.setAsideStrayFiles, r.repairCopy,
+		r.lockDir, r.openDiskGuard, r.dropUnfinishedWrite, r.detectCrashLoop, r.findStrays, r.setAsideStrayFiles, r.repairCopy,
 		r.openAndIdentifyLog, r.readSnapshots, r.noteLogContents, r.leaveCluster,
 	}
 	for _, step := range steps {

@@ -202,9 +202,11 @@ func (r *recovery) freeSpace() {
 // are intact.
 func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 	look := newRecovery(r.cfg) // r inspects the files as they are afterwards
-	look.hasTornTree = r.hasTornTree
 	defer func() { err = errors.Join(err, look.closeLog()) }()
 	if _, err := openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil { // removes the unfinished ones
+		return err
+	}
+	if err := look.dropUnfinishedWrite(); err != nil {
 		return err
 	}
 	if err := look.findStrays(); err != nil || look.survey.isCopy || len(look.straySnapshots) > 0 {

@@ -1,17 +1,17 @@
 package storage
 
 import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
-	"time"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // NodeName returns the name of the node that a directory belongs to. It waits for the directory as Open
-// does, and changes the log only to drop an unfinished write. The name is "" if the directory is new, or if its
-// log is damaged, which Open then reports.
+// does, and does not change the log. The name is "" if the directory is new, or if damage hides it, which Open then reports.
 func NodeName(cfg Config) (name string, err error) {
 	const isMember = true
 	if err := disk.CheckNames(cfg.Dir, isMember); err != nil {
@@ -25,26 +25,21 @@ func NodeName(cfg Config) (name string, err error) {
 	if original, isCopy := disk.CopiedFrom(cfg.Dir); isCopy { // its log may be torn
 		return original.Node, nil
 	}
-	if err := newRecovery(&cfg).dropUnfinishedWrite(); err != nil {
+	f, err := os.Open(filepath.Join(cfg.Dir, logName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(cfg.Dir, logName)
-	_ = PanicsAsErrors(func() error {
-		if err := checkBoltFile(path); err != nil {
-			return err
-		}
-		// Read-only, because a write transaction would hide lost entries from the watermark.
-		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: 2 * time.Second})
-		if err != nil {
-			return err
-		}
-		defer db.Close()
-		return db.View(func(tx *bbolt.Tx) error {
-			name = string(tx.Bucket([]byte(settingsBucket)).Get([]byte(keyNodeID))[checksumSize:])
-			return nil
-		})
-	})
-	if !validName(name) {
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	file := &boltFile{f: f, size: info.Size()}
+	newer, older := file.metas()
+	if name = cmp.Or(file.namesAt(newer).nodeID, file.namesAt(older).nodeID); !validName(name) { // a power cut may have torn one
 		return "", nil
 	}
 	return name, nil

@@ -71,7 +71,7 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.dropUnfinishedWrite, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineAbandoned,
+		r.lockDir, r.openDiskGuard, r.dropUnfinishedWrite, r.detectCrashLoop, r.quarantineDiverged, r.quarantineAbandoned,
 		// Undo what copying has done to the directory of a single node.
 		r.findStrays, r.setAsideStrayFiles, r.repairCopy,
 		// Inspect the files.

@@ -13,7 +13,8 @@ import (
 var errTornTree = errors.New("its pages are not those that were written")
 
 // dropUnfinishedWrite takes back the newest transaction of raft.db if a crash has interrupted it; see one_sync.go. It
-// comes before all that reads the log, and leaves damage to the later steps.
+// comes before all that reads the log, but after the disk guard, because some disks need free space even to overwrite a
+// page. It leaves damage to the later steps.
 func (r *recovery) dropUnfinishedWrite() error {
 	path := filepath.Join(r.cfg.Dir, logName)
 	intact, err := findUnfinishedWrite(r.cfg.Dir)
@@ -57,8 +58,7 @@ func findUnfinishedWrite(dir string) (*boltHeader, error) {
 		return nil, err
 	}
 	file := &boltFile{f: f, size: info.Size()}
-	newer, _ := file.newestMeta() // each is zero if it is damaged
-	older, _ := file.readMeta(int64(newer.pageSize) - newer.offset())
+	newer, older := file.metas()
 	switch {
 	case !newer.hasSum && !older.hasSum:
 		return nil, nil

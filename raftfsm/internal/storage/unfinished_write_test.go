@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store"
 )
 
 // flipPayload damages each copy of an entry in a raft.db.
@@ -131,8 +133,36 @@ func TestLostPageOfAnAcknowledgedAppend(t *testing.T) {
 func TestNodeNameAfterAPowerCut(t *testing.T) {
 	l := newOneSyncLog(t, 10)
 	l.cutLastAppend(true)
+	l.syncs.err = syscall.ENOSPC // only Open can free space
 	if name, err := NodeName(*l.cfg); name != "node" || err != nil {
 		t.Errorf("%q, %v", name, err)
+	}
+}
+
+// A disk that copies on write needs free space even to overwrite a meta page.
+func TestUnfinishedWriteOnAFullDisk(t *testing.T) {
+	const size = 100 << 30
+	for _, dispensable := range []string{disk.ReserveName, logName + ".new"} {
+		l := newOneSyncLog(t, 10)
+		l.cutLastAppend(true)
+		l.write(dispensable, make([]byte, 4*smallFiles))
+		l.syncs.err = syscall.ENOSPC
+		l.cfg.Guard = store.GuardOptions{Floor: smallFiles, Reserve: 2 * smallFiles, Free: func(dir string) (free, total uint64, _ error) {
+			if _, err := os.Stat(filepath.Join(dir, dispensable)); err == nil && l.syncs.err != nil {
+				return 0, size, nil
+			}
+			l.syncs.err = nil
+			return size, size, nil
+		}}
+		d, err := Open(*l.cfg)
+		if err != nil {
+			t.Errorf("with %s: %v", dispensable, err)
+			continue
+		}
+		if last, err := d.Log.LastIndex(); last != 10 || err != nil {
+			t.Errorf("with %s, the log ends at %d: %v", dispensable, last, err)
+		}
+		must(t, d.Close())
 	}
 }
 
