@@ -53,12 +53,16 @@ func (m *missedRecorder) addMissed(due int64, why store.Reason) {
 	m.open.Count++
 }
 
-// reopenSpan makes a finished range of missed due times with this reason the current one again, if there is
-// one. It may then grow to overlap other ranges, but each due time is still counted once.
+// reopenSpan makes the newest range of missed due times with this reason the current one again, if there is one. It
+// may then grow to overlap ranges with other reasons. It never overlaps one with the same reason, because a repair could not
+// tell which due times belong to which.
 func (m *missedRecorder) reopenSpan(why store.Reason) {
-	if i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why }); i >= 0 {
-		m.open = m.fire.Spans[i]
-		m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
+	for i, span := range slices.Backward(m.fire.Spans) {
+		if span.Reason == why {
+			m.open = span
+			m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
+			return
+		}
 	}
 }
 

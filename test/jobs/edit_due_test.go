@@ -208,6 +208,36 @@ func TestEditOfTheScheduleAfterAMonth(t *testing.T) {
 	})
 }
 
+// The due times that an edit has kept alternate with those that it has removed, more often than they get a record of
+// their own. A repair finds each of them all the same.
+func TestRepairAfterAnEditFarBehindTheSchedule(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		const missed = 130
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("* * * * *")})
+		r.StopFor(missed*time.Minute + 30*time.Second)
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("*/2 * * * *"), Misfire: chronos.MisfireSkip})
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		ends := map[chronos.Reason]time.Time{}
+		for _, x := range r.Ledger("job") {
+			if !x.Due.After(ends[x.Reason]) {
+				t.Errorf("%s overlaps a record with the same reason", rig.RecordText(x))
+			}
+			ends[x.Reason] = x.RangeTo
+		}
+		n, err := r.RedriveAll(r.Ctx, chronos.Query{Job: "job", NeverRan: true})
+		r.AdvanceTo("02:10:50")
+		ran := map[int64]bool{}
+		for _, x := range r.Calls() {
+			ran[x.Due.Unix()] = true
+		}
+		if n != missed || err != nil || len(ran) != missed || len(r.Calls()) != missed {
+			t.Errorf("the repair counts %d, and has %d runs for %d due times: %v", n, len(r.Calls()), len(ran), err)
+		}
+	})
+}
+
 func scheduleOf(t *testing.T, text string) chronos.Schedule {
 	t.Helper()
 	s, err := chronos.ParseSchedule(text)
