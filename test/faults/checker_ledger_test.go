@@ -209,7 +209,8 @@ func (k *checker) checkLedger(id string, j *jobDump) {
 	for _, r := range j.Rows {
 		if r.Origin == chronos.OriginSchedule {
 			records = append(records, ledgercheck.Record{
-				ID: r.ID, Generation: r.Gen, Version: r.Version, Due: r.Due, To: r.To, Count: r.Count, CountIsFloor: r.Floor, Text: r,
+				ID: r.ID, Generation: r.Gen, Version: r.Version, Due: r.Due, To: r.To, Count: r.Count, CountIsFloor: r.Floor,
+				IsRemoved: r.Reason == chronos.ReasonEdit, Text: r,
 			})
 		}
 	}

@@ -5,6 +5,7 @@
 package ledgercheck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ type Record struct {
 	Due, To             int64 // To is 0 if the record is for one due time
 	Count               int
 	CountIsFloor        bool
+	IsRemoved           bool         // an edit has removed its due times from the schedule
 	Target              string       // the node, if each node has a record for the due time
 	Text                fmt.Stringer // describes the record in faults
 }
@@ -82,7 +84,7 @@ func Check(generations []*Generation, records []Record, fault func(at int64, for
 			c.assignRecord(r)
 		}
 	}
-	for _, r := range ranges {
+	for _, r := range joinAlternating(ranges) {
 		c.assignRange(r)
 	}
 	for _, g := range generations {
@@ -90,6 +92,27 @@ func Check(generations []*Generation, records []Record, fault func(at int64, for
 		c.checkSlots(g)
 	}
 	return checked
+}
+
+// joinAlternating makes one range of those whose due times alternate. If a job is edited far behind its schedule, the
+// due times that the edit removes share one range, and those that it keeps share another.
+func joinAlternating(ranges []Record) (joined []Record) {
+	slices.SortStableFunc(ranges, func(a, b Record) int { return cmp.Compare(a.Due, b.Due) })
+	for i, r := range ranges {
+		collides := func(earlier Record) bool {
+			sharesEnd := r.Due == earlier.Due || r.Due == earlier.To || r.To == earlier.To
+			return r.Due <= earlier.To && (sharesEnd || r.IsRemoved == earlier.IsRemoved || r.Generation != earlier.Generation)
+		}
+		if i == 0 || r.Due > joined[len(joined)-1].To || slices.ContainsFunc(ranges[:i], collides) {
+			joined = append(joined, r)
+			continue
+		}
+		last := &joined[len(joined)-1]
+		last.To = max(last.To, r.To)
+		last.Count += r.Count
+		last.CountIsFloor = last.CountIsFloor || r.CountIsFloor
+	}
+	return joined
 }
 
 // checkSlots reports required due times with no record, and due times with several. Several are

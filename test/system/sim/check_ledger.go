@@ -184,7 +184,7 @@ func (k *checker) checkLedger(id string, dump *jobDump) {
 		}
 		records = append(records, ledgercheck.Record{
 			ID: r.ID, Generation: r.Generation, Version: r.Version, Due: nanos(r.Due), To: nanos(r.RangeTo),
-			Count: r.Count, CountIsFloor: r.CountIsFloor, Target: r.Target, Text: rowText(r),
+			Count: r.Count, CountIsFloor: r.CountIsFloor, IsRemoved: r.Reason == chronos.ReasonEdit, Target: r.Target, Text: rowText(r),
 		})
 	}
 	checked := ledgercheck.Check(k.expectedRecords(id, dump), records, func(at int64, format string, args ...any) {
