@@ -86,7 +86,8 @@ type Execution struct {
 
 	// RangeTo and Count describe a record that stands for several due times at which nothing ran: Count due times, from
 	// Due to RangeTo. For any other record, Count is 1. CountIsFloor reports that there may be more, because counting
-	// stopped at a limit.
+	// stopped at a limit. If an edit has removed some of many missed due times, their range may overlap that of the others;
+	// each due time counts in only one.
 	RangeTo      time.Time
 	Count        int
 	CountIsFloor bool
