@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
 // source reads records: a Tx or a Reader.
@@ -226,16 +227,7 @@ func (r records) Sessions(fn func(node string, s *Session) (bool, error)) error 
 // Results calls fn with the results that are saved to answer repeated commands, oldest log entry
 // first.
 func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error {
-	return r.src.Scan([]byte(prefixResults), nil, decodingResults(fn))
-}
-
-// ResultsReverse is like Results, but begins with the newest log entry.
-func (r *Reader) ResultsReverse(fn func(index uint64, a *Answers) (bool, error)) error {
-	return r.ScanReverse([]byte(prefixResults), nil, decodingResults(fn))
-}
-
-func decodingResults(fn func(index uint64, a *Answers) (bool, error)) func([]byte, func(Message) error) (bool, error) {
-	return func(key []byte, decode func(Message) error) (bool, error) {
+	return r.src.Scan([]byte(prefixResults), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		index, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
@@ -245,7 +237,37 @@ func decodingResults(fn func(index uint64, a *Answers) (bool, error)) func([]byt
 			return false, err
 		}
 		return fn(index, a)
+	})
+}
+
+// AnswersSince calls fn with the saved results of the commands after a position in the log whose IDs begin with
+// idPrefix, newest log entry first. isComplete reports whether no result after that position is forgotten.
+func (r *Reader) AnswersSince(position uint64, idPrefix []byte, fn func(*Answer) error) (isComplete bool, err error) {
+	prefix := []byte(prefixResults)
+	sc, err := r.view.Scan(prefix, memory.PrefixEnd(prefix), true)
+	if err != nil {
+		return false, err
 	}
+	defer sc.Close()
+	err = sc.Each(func(key []byte, decode func(Message) error) (more bool, _ error) {
+		index, err := numberAtEnd(key)
+		if err != nil {
+			return false, err
+		}
+		isComplete = index <= position
+		if isComplete || !bytes.Contains(sc.Value, idPrefix) { // most records have no such ID, and decoding costs far more
+			return !isComplete, nil
+		}
+		var all Answers
+		err = decode(&all)
+		for _, one := range all.Answers {
+			if err == nil && bytes.HasPrefix(one.Command, idPrefix) {
+				err = fn(one)
+			}
+		}
+		return true, err
+	})
+	return isComplete, err
 }
 
 // JoinID returns the public ID of an execution.

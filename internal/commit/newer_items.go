@@ -33,7 +33,7 @@ func (c *Call) NewerItems() (NewerItems, error) {
 		return NewerItems{}, nil
 	}
 	keys := map[string]bool{}
-	isComplete, err := c.log.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
+	isComplete, err := c.log.answersSince(r.Since, nil, func(id []byte, res *raftfsm.Result) {
 		isEarlier := bytes.HasPrefix(id, []byte(movePrefix)) || (c.VoidsRows && bytes.HasPrefix(id, []byte(relayedPrefix)))
 		if res.Changed && !isEarlier {
 			keys[store.KeyOccurrence(res.Execution)] = true

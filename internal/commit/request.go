@@ -73,13 +73,11 @@ func (l *Log) position() uint64 { return l.Node().Store().Applied().GetIndex() }
 
 func (l *Log) effectOf(r *bridge.Request) (bridge.Effect, error) {
 	effect := bridge.EffectNone
-	isComplete, err := l.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
-		number, isOwn := bytes.CutPrefix(id, r.ID[:])
-		switch {
-		case !isOwn:
-		case binary.BigEndian.Uint32(number) == markFinished:
+	isComplete, err := l.answersSince(r.Since, r.ID[:], func(id []byte, res *raftfsm.Result) {
+		switch number := binary.BigEndian.Uint32(id[len(r.ID):]); {
+		case number == markFinished:
 			effect = bridge.EffectFinished
-		case binary.BigEndian.Uint32(number) == markBegun || res.Changed:
+		case number == markBegun || res.Changed:
 			effect = max(effect, bridge.EffectBegun)
 		}
 	})
@@ -89,24 +87,18 @@ func (l *Log) effectOf(r *bridge.Request) (bridge.Effect, error) {
 	return effect, err
 }
 
-// answersSince calls fn with the kept answers to the commands after a position in the log. isComplete reports whether
-// none of them is forgotten.
-func (l *Log) answersSince(position uint64, fn func(id []byte, res *raftfsm.Result)) (isComplete bool, err error) {
-	err = l.View(func(r *store.Reader) error {
-		return r.ResultsReverse(func(index uint64, all *store.Answers) (more bool, _ error) {
-			if index <= position {
-				isComplete = true
-				return false, nil
-			}
-			for _, one := range all.Answers {
-				res, err := raftfsm.DecodeResult(one.Result)
-				if err != nil {
-					return false, err
-				}
+// answersSince calls fn with the kept answers to the commands after a position in the log whose IDs begin with idPrefix.
+// isComplete reports whether none of them is forgotten.
+func (l *Log) answersSince(position uint64, idPrefix []byte, fn func(id []byte, res *raftfsm.Result)) (isComplete bool, err error) {
+	err = l.View(func(r *store.Reader) (err error) {
+		isComplete, err = r.AnswersSince(position, idPrefix, func(one *store.Answer) error {
+			res, err := raftfsm.DecodeResult(one.Result)
+			if err == nil {
 				fn(one.Command, res)
 			}
-			return true, nil
+			return err
 		})
+		return err
 	})
 	return isComplete, err
 }

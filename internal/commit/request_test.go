@@ -137,3 +137,23 @@ func TestOnceRepeatsWorkUntilACopyCompletesIt(t *testing.T) {
 		}
 	})
 }
+
+// Most requests of chronosclient have no position, so the search for an earlier copy passes all kept answers.
+func TestEffectOfARequestDecodesNoOtherAnswers(t *testing.T) {
+	withLog(t, func(t *testing.T, f *fixture) {
+		f.edit("job", "")
+		const others = 1000
+		var items []*raftfsm.Command
+		for n := range others {
+			items = append(items, delayedTrigger("job", n))
+		}
+		must(t, f.copyOf(f.newRequest(1)).CommitEach(f.ctx, FixedAll(items, func(_ int, o Outcome) error { return o.Err })))
+		allocations := testing.AllocsPerRun(5, func() {
+			_, err := f.Requests().EffectOf(&bridge.Request{ID: [12]byte{2}})
+			must(t, err)
+		})
+		if allocations > others/5 {
+			t.Errorf("%v allocations among %d answers to another request", allocations, others)
+		}
+	})
+}
