@@ -68,8 +68,13 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 // skippedSince returns what a pause that has just ended has skipped, nil if there is nothing to run.
 func (c *call) skippedSince(group string, pausedAt time.Time) (*apijson.Skipped, error) {
 	out := &apijson.Skipped{From: pausedAt, To: time.Now().UTC()}
-	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: pausedAt}
+	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: out.To}
+	// Each search below may read the job's whole history, and a short pause has mostly skipped nothing.
+	if found, err := c.hasExecution(q); !found {
+		return nil, err
+	}
 	// A pause also skips the due times that were late when it began, such as those between a backup and its restore.
+	q.To = pausedAt
 	for x, err := range c.sched().Executions(c.ctx, q) {
 		if err != nil {
 			return nil, err
@@ -96,6 +101,15 @@ func (c *call) skippedSince(group string, pausedAt time.Time) (*apijson.Skipped,
 		return nil, nil
 	}
 	return out, nil
+}
+
+// hasExecution reports whether a query selects anything.
+func (c *call) hasExecution(q chronos.Query) (bool, error) {
+	q.Limit = 1
+	for _, err := range c.sched().Executions(c.ctx, q) {
+		return err == nil, err
+	}
+	return false, nil
 }
 
 // addExcused adds the due times of one group that a pause has skipped, and that a bulk redrive leaves.
