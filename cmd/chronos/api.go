@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -249,6 +250,9 @@ func (a *api) sendInTurn(ctx context.Context, method, path string, body any) (*h
 	}
 }
 
+// inOnePass decodes as encoding/json does, but without a first pass that only checks the syntax.
+var inOnePass = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+
 // call makes a request, and decodes its answer into out.
 func (a *api) call(ctx context.Context, method, path string, body, out any) error {
 	resp, err := a.sendInTurn(ctx, method, path, body)
@@ -259,7 +263,7 @@ func (a *api) call(ctx context.Context, method, path string, body, out any) erro
 	if out == nil {
 		return nil
 	}
-	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
+	if err := jsonv2.UnmarshalRead(resp.Body, out, inOnePass); err != nil {
 		return fmt.Errorf("the server's answer is not that of a scheduler: %w", err)
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -111,4 +113,25 @@ func TestRunsLeavesOutTemporaryKeys(t *testing.T) {
 			t.Error(out)
 		}
 	})
+}
+
+// A decoder that checks an answer before it decodes it keeps the whole answer, and reads it several times.
+func TestListDecodesAPageAsItArrives(t *testing.T) {
+	item := `{"id":"` + strings.Repeat("x", 1000) + `"}`
+	page := `{"items":[` + strings.Repeat(item+",", pageMax-1) + item + `]}`
+	a := &api{base: "http://host", client: &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) {
+		return success(page), nil
+	})}}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	n := 0
+	for _, err := range counted(a.list(t.Context(), "/executions", url.Values{}, 0, nil), &n) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; n != pageMax || allocated > 2*uint64(len(page)) {
+		t.Errorf("%d items in %d bytes have taken %d bytes", n, len(page), allocated)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
@@ -197,7 +198,7 @@ func eachItem[T any](items iter.Seq2[json.RawMessage, error], do func(T) error) 
 			return err
 		}
 		var v T
-		if err := json.Unmarshal(item, &v); err != nil {
+		if err := jsonv2.Unmarshal(item, &v, inOnePass); err != nil {
 			return err
 		}
 		if err := do(v); err != nil {
