@@ -76,6 +76,7 @@ func (s *Scheduler) fillBridge() {
 	b.CountLateRuns = s.countLateRuns
 	b.RedriveRisks = s.redriveRisks
 	b.CallsOfItem = s.callsOfItem
+	b.DescribeSchedule = s.schedules.Describe
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store
 	}

@@ -90,7 +90,7 @@ func (c *call) scheduleOfGroup(job, group string) (*apijson.GroupSchedule, error
 	if errors.Is(err, chronos.ErrNotFound) {
 		return nil, nil
 	}
-	shown := showGroupSchedule(g, withPayload, false)
+	shown := c.showGroupSchedule(job, g, withPayload, false)
 	return &shown, err
 }
 

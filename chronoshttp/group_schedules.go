@@ -8,6 +8,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
 	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/store"
 )
 
 var paramPayloads = param{name: "payloads", kind: "boolean", doc: "true: with payloads, if the program allows the caller to read those"}
@@ -42,8 +43,11 @@ var groupScheduleRoutes = []route{
 	},
 }
 
-func showGroupSchedule(g chronos.GroupSchedule[[]byte], withPayload, withOutput bool) apijson.GroupSchedule {
-	out := apijson.GroupSchedule{Group: g.Group, Schedule: g.Schedule.String(), InWords: g.Schedule.Describe(), NextDue: g.NextDue, Paused: g.Paused}
+func (c *call) showGroupSchedule(job string, g chronos.GroupSchedule[[]byte], withPayload, withOutput bool) apijson.GroupSchedule {
+	out := apijson.GroupSchedule{
+		Group: g.Group, Schedule: g.Schedule.String(), InWords: c.inWords(g.Schedule, store.SeriesID(job, g.Group)),
+		NextDue: g.NextDue, Paused: g.Paused,
+	}
 	if g.Last != nil {
 		last := showExecution(*g.Last, withOutput)
 		out.Last = &last
@@ -71,7 +75,7 @@ func getSchedule(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(showGroupSchedule(g, withPayload, true))
+	return c.send(c.showGroupSchedule(c.id, g, withPayload, true))
 }
 
 func listSchedules(c *call) error {
@@ -96,7 +100,7 @@ func listSchedules(c *call) error {
 		if withPayload {
 			size += len(g.Payload)
 		}
-		out.Items = append(out.Items, showGroupSchedule(g, withPayload, false))
+		out.Items = append(out.Items, c.showGroupSchedule(c.id, g, withPayload, false))
 	}
 	return c.send(out)
 }

@@ -5,13 +5,14 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // showJob converts a job to the form that the API returns.
-func showJob(j chronos.Job) apijson.Job {
+func (c *call) showJob(j chronos.Job) apijson.Job {
 	s := j.State
 	return apijson.Job{
-		ID: j.ID, Version: j.Version, Note: j.Note, InWords: j.Schedule.Describe(), Definition: showDefinition(j),
+		ID: j.ID, Version: j.Version, Note: j.Note, InWords: c.inWords(j.Schedule, j.ID), Definition: showDefinition(j),
 		State: apijson.State{
 			Kind: s.Kind, CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
@@ -22,6 +23,11 @@ func showJob(j chronos.Job) apijson.Job {
 			SucceedBy: s.SucceedBy, Overdue: s.Overdue,
 		},
 	}
+}
+
+// inWords describes the stored schedule of a job, or with store.SeriesID that of a group.
+func (c *call) inWords(s chronos.Schedule, id string) string {
+	return bridge.Of(c.sched()).DescribeSchedule(s.String(), id)
 }
 
 // showDefinition converts what a program declares of a job to the form that the API returns.

@@ -97,7 +97,7 @@ func (c *call) addIfScheduled(out *apijson.ScheduledJobs, id string, limit int) 
 		return nil
 	}
 	row := apijson.ScheduledJob{
-		ID: id, Kind: st.Kind, InWords: j.Schedule.Describe(), Schedules: st.Schedules, NextDue: st.NextDue,
+		ID: id, Kind: st.Kind, InWords: c.inWords(j.Schedule, id), Schedules: st.Schedules, NextDue: st.NextDue,
 		Paused: st.Paused, PausedUntil: st.PausedUntil, LastStatus: st.LastStatus, LastEnd: st.LastEnd,
 	}
 	if err := c.addNextOfGroups(&row); err != nil {

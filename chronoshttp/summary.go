@@ -96,7 +96,7 @@ func isFailing(j chronos.Job, unrepaired chronos.JobFailures) bool {
 
 // showJobWithError is showJob, plus the job's failures and their newest error.
 func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (apijson.Job, error) {
-	out := showJob(j)
+	out := c.showJob(j)
 	out.State.Failing = isFailing(j, unrepaired)
 	out.State.Unrepaired = unrepaired.Count
 	out.State.UnrepairedAt = unrepaired.LastEnd

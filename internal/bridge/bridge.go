@@ -42,6 +42,9 @@ type Bridge struct {
 	RedriveRisks func(id string) (RedriveRisks, error)
 	// CallsOfItem returns how an execution shares calls with others.
 	CallsOfItem func(id string) (Calls, error)
+	// DescribeSchedule is chronos.Schedule.Describe for the stored schedule of a job, or with store.SeriesID for that of a
+	// group. It compiles a text, and loads its time zone, once for all that share it.
+	DescribeSchedule func(text, id string) string
 
 	jobOfHandler sync.Map
 }

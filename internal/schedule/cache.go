@@ -72,6 +72,18 @@ func (c *Cache) Get(text, job string) (*Schedule, error) {
 	return c.compile(key, For(job, found.hashedSpecs), zoneVersion)
 }
 
+// Describe says in words when the schedule of Get is due. It returns "" if the text is empty or not valid.
+func (c *Cache) Describe(text, job string) string {
+	if text == "" {
+		return ""
+	}
+	sched, err := c.Get(text, job)
+	if err != nil {
+		return ""
+	}
+	return sched.Describe()
+}
+
 // compile compiles the schedule of a key and keeps it.
 func (c *Cache) compile(key string, specs []Spec, zoneVersion int) (*Schedule, error) {
 	sched, err := c.compiler.Compile(specs...)

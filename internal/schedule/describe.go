@@ -13,11 +13,13 @@ import (
 // Describe says in English when the schedule is due. It describes what was compiled, so that it
 // cannot differ from what runs. For an H it names the value that the hash has chosen.
 func (s *Schedule) Describe() string {
-	text := s.rules[0].describe()
-	for i := range s.rules[1:] {
-		text += "; and " + lowerFirst(s.rules[i+1].describe())
-	}
-	return text
+	s.described.Do(func() { // many jobs share a schedule of a Cache
+		s.description = s.rules[0].describe()
+		for i := range s.rules[1:] {
+			s.description += "; and " + lowerFirst(s.rules[i+1].describe())
+		}
+	})
+	return s.description
 }
 
 // describe returns the description of one rule in words, such as "At 09:00, Monday to Friday,

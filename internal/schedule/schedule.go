@@ -16,6 +16,9 @@ type Schedule struct {
 
 	former     *Schedule // see WithFormer
 	replacedAt int64
+
+	described   sync.Once
+	description string
 }
 
 // Compiler compiles many Specs and loads each time zone once for all of them.
