@@ -105,12 +105,19 @@ func listSchedules(c *call) error {
 	return c.send(out)
 }
 
+// parsedSchedules has the schedules of one request by their texts. Most groups share a text, and parsing it loads its time zone.
+type parsedSchedules map[string]chronos.Schedule
+
 // toGroupSchedule converts the body. path precedes the fields in errors.
-func toGroupSchedule(b apijson.ScheduleGroup, path string) (g chronos.GroupSchedule[[]byte], err error) {
-	g.Group = b.Group
-	if g.Schedule, err = chronos.ParseSchedule(b.Schedule); err != nil && !bridge.SuitsGroup(b.Schedule) {
-		return g, renameField(err, "Job.Schedule", path+"schedule")
+func (p parsedSchedules) toGroupSchedule(b apijson.ScheduleGroup, path string) (g chronos.GroupSchedule[[]byte], err error) {
+	if _, isKnown := p[b.Schedule]; !isKnown {
+		parsed, err := chronos.ParseSchedule(b.Schedule)
+		if err != nil && !bridge.SuitsGroup(b.Schedule) {
+			return g, renameField(err, "Job.Schedule", path+"schedule")
+		}
+		p[b.Schedule] = parsed
 	}
+	g.Group, g.Schedule = b.Group, p[b.Schedule]
 	g.Payload, err = payloadFrom(path+"payload", b.Payload, b.PayloadJSON, b.PayloadBase64)
 	return g, err
 }
@@ -120,7 +127,7 @@ func scheduleGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	g, err := toGroupSchedule(body, "")
+	g, err := parsedSchedules{}.toGroupSchedule(body, "")
 	if err != nil {
 		return err
 	}
@@ -140,8 +147,9 @@ func scheduleAll(c *call) (err error) {
 		return err
 	}
 	all := make([]chronos.GroupSchedule[[]byte], len(body.Schedules))
+	parsed := parsedSchedules{}
 	for i, one := range body.Schedules {
-		if all[i], err = toGroupSchedule(one, fmt.Sprintf("schedules[%d].", i)); err != nil {
+		if all[i], err = parsed.toGroupSchedule(one, fmt.Sprintf("schedules[%d].", i)); err != nil {
 			return err
 		}
 	}

@@ -154,3 +154,28 @@ func TestEndGroupNeedsTheActionsOfItsParts(t *testing.T) {
 		}
 	})
 }
+
+func TestScheduleAllParsesASharedTextOnce(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		const n = 50
+		beyondGo := func(job, text string) float64 {
+			r.put(chronos.Job{ID: job})
+			var body apijson.ScheduleAll
+			var all []chronos.GroupSchedule[[]byte]
+			schedule := chronos.Cron(text)
+			for i := range n {
+				body.Schedules = append(body.Schedules, apijson.ScheduleGroup{Group: fmt.Sprint(i), Schedule: text})
+				all = append(all, chronos.GroupSchedule[[]byte]{Group: fmt.Sprint(i), Schedule: schedule})
+			}
+			overHTTP := testing.AllocsPerRun(5, func() { r.call("POST", base+"/jobs/"+job+":schedule-all", body).want(http.StatusOK) })
+			return overHTTP - testing.AllocsPerRun(5, func() {
+				_, err := r.s.ScheduleAll(t.Context(), job, all)
+				equal(t, "error", err, nil)
+			})
+		}
+		plain, wordy := beyondGo("plain", "@every 24h"), beyondGo("wordy", "CRON_TZ=Europe/Berlin 0 9,12,15 1-7 JAN,JUL MON")
+		if wordy-plain > 20*n {
+			t.Errorf("the API adds %v allocations for a plain schedule, and %v for a wordy one", plain, wordy)
+		}
+	})
+}
