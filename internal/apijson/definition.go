@@ -24,7 +24,7 @@ type Definition struct {
 	Description    string            `json:"description,omitempty" doc:"free text"`
 	Overlap        chronos.Overlap   `json:"overlap,omitempty" doc:"what to do when the job is due while it still runs; default skip, but the late runs of misfire all wait for their turn"`
 	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty" doc:"the same for triggers; by default, one with a payload, a group or a time waits, and for others overlap applies"`
-	Parallel       int               `json:"parallel,omitempty" doc:"how many attempts run at once on each node; with it, triggers without a group run side by side, and none is skipped; default: the overlap policy applies"`
+	Parallel       int               `json:"parallel,omitempty" doc:"how many attempts run at once on each node; with it, triggers without a group run side by side, whatever the overlap policies are; by default they run one by one"`
 	Batch          *Batch            `json:"batch,omitempty" doc:"lets items share calls of a handler from BatchQueue; needs parallel, which then counts calls, as concurrency does; default, also if it is empty: one item in each call"`
 	BufferMax      int               `json:"buffer_max,omitempty" doc:"how many executions may wait for their turn; default and maximum 1000"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"which due times to run late that were missed while no scheduler ran; default latest"`
