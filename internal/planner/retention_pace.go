@@ -20,8 +20,8 @@ const (
 	commandsPerBatch = 100
 	// callsMax is several times as many entries as the log's other callers have under way.
 	callsMax = 32
-	// sparedTurns is for how many of its turns retention leaves a new end alone. In a busy log, Retention.Count can be less than what
-	// ends in one turn, and Wait would find no record.
+	// sparedTurns is the number of its turns for which retention keeps a record that has just ended. In a busy log, more than
+	// Retention.Count executions can end in one turn, and Wait would find no record.
 	sparedTurns = 4
 )
 
@@ -41,7 +41,10 @@ func (f *flow) noteEnd(job string) {
 
 // nextCalls returns how many calls to make at once, after so many have led to this flow.
 func (f *flow) nextCalls(calls int) int {
-	needed := calls*2*f.ended/max(f.pruned, 1) + 1
+	if f.pruned == 0 { // the batch was about versions or audit records, which ends do not add
+		return 1
+	}
+	needed := calls*2*f.ended/f.pruned + 1
 	return min(needed, 2*calls, callsMax)
 }
 
@@ -72,6 +75,10 @@ func (j *janitor) commitUntilDone(ctx context.Context, queue []*raftfsm.Command)
 	for calls := 1; len(queue) > 0; {
 		batch := queue[:min(len(queue), commandsPerBatch)]
 		queue = queue[len(batch):]
+		// A deletion ends executions itself, and so would speed itself up. Kept results have to go oldest first.
+		if slices.ContainsFunc(batch, func(c *raftfsm.Command) bool { return c.GetPrune() == nil }) {
+			calls = 1
+		}
 		began := time.Now()
 		j.replaceFlow(flow{endedByJob: map[string]int{}})
 		isDone, err := j.commitInCalls(ctx, last.sparingNewEnds(batch), calls)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -151,5 +152,28 @@ func TestRetentionReportsTheErrorOfAnyCall(t *testing.T) {
 	}
 	if _, err := j.commitInCalls(t.Context(), batch, 3); !errors.Is(err, refused) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// A deletion ends executions itself, and kept results have to go oldest first.
+func TestOnlyPrunesAreSentAtOnce(t *testing.T) {
+	for name, body := range map[string]*raftfsm.Command{
+		"Delete":            {Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: "a"}}},
+		"Prune of versions": {Body: &raftfsm.Command_Prune{Prune: &raftfsm.Prune{Job: "a", Limit: 500}}},
+	} {
+		var j *janitor
+		var proposed atomic.Int64
+		j = newJanitor(Config{Propose: func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error) {
+			eff := &raftfsm.Effects{Changes: slices.Repeat([]raftfsm.Change{{Kind: raftfsm.ExecutionEnded, Job: "a", Execution: &store.Execution{}}}, 500)}
+			if body.GetDelete() != nil {
+				eff.Pruned = 1 // by another command
+			}
+			j.observe(eff)
+			return []*raftfsm.Result{{Count: uint64(max(10-proposed.Add(1), 0)) * 500}}, nil
+		}}, nil)
+		j.setRunning(true)
+		if err := j.commitUntilDone(t.Context(), []*raftfsm.Command{body}); err != nil || proposed.Load() != 10 {
+			t.Errorf("%s: %d calls for 10 steps: %v", name, proposed.Load(), err)
+		}
 	}
 }
