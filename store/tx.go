@@ -274,10 +274,10 @@ func (t *Tx) scan(prefix, start []byte, fn func(key []byte, decode func(Message)
 }
 
 // WillChangeScanned says, in the callback of a scan, that the caller will change or delete the present record after the scan. A write
-// needs the old value, and this saves reading it from Badger again.
+// needs the old value, and this saves reading it from Badger again. Large values are not worth their memory.
 func (t *Tx) WillChangeScanned() {
-	if key := t.running.Key; t.cache.find(key) == nil {
-		t.cache.remember(key, bytes.Clone(t.running.Value))
+	if key, value := t.running.Key, t.running.Value; !valuefile.IsLarge(key, len(value)) && t.cache.find(key) == nil {
+		t.cache.remember(key, bytes.Clone(value))
 	}
 }
 

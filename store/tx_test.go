@@ -177,6 +177,27 @@ func checkReads(t *testing.T, r *rand.Rand, s *Store, m model) {
 	}
 }
 
+func TestWillChangeScannedKeepsOnlySmallRecords(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	outputs := map[string]int{"small": 100, "large": 64 << 10}
+	for exec, size := range outputs {
+		change(t, s, func(tx *Tx) error {
+			return tx.PutExecution("j", exec, &Execution{Status: Status_STATUS_SUCCEEDED, Output: make([]byte, size)})
+		})
+	}
+	tx := s.Begin()
+	defer tx.Discard()
+	err := tx.Executions("j", "", func(string, *Execution) (bool, error) {
+		tx.WillChangeScanned()
+		return true, nil
+	})
+	for exec := range outputs {
+		if isKept := tx.cache.find(executionKey("j", exec)) != nil; err != nil || isKept != (exec == "small") {
+			t.Errorf("the %s record is kept: %v, %v", exec, isKept, err)
+		}
+	}
+}
+
 // TestOrderDoesNotMatter: the same changes in other batches lead to the same bytes.
 func TestOrderDoesNotMatter(t *testing.T) {
 	a, b := open(t, Options{InMemory: true}), open(t, Options{InMemory: true})
