@@ -166,6 +166,17 @@ func TestLineIsDeferred(t *testing.T) {
 	}
 }
 
+func TestAnswersAreDeferred(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
+		change(t, h.Store, func(tx *Tx) error { return tx.PutResults(7, &Answers{Answers: []*Answer{{Command: []byte("id")}}}) })
+		flush(t, h.Store)
+		if h.inBadger(resultKey(7)) {
+			t.Error("they are in Badger")
+		}
+		h.checkClose()
+	})
+}
+
 func TestOnlyRoomyStoreKeepsQueues(t *testing.T) {
 	for smallCache, want := range map[bool]bool{true: false, false: container.IsRoomy() && !Narrow} {
 		if got := open(t, Options{InMemory: true, NoCompaction: true, SmallCache: smallCache}).gen.pending.KeepsQueues; got != want {

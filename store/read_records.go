@@ -250,6 +250,9 @@ func (r *Reader) AnswersSince(position uint64, idPrefix []byte, fn func(*Answer)
 	}
 	defer sc.Close()
 	err = sc.Each(func(key []byte, decode func(Message) error) (more bool, _ error) {
+		if r.gen.storeClosing.Load() {
+			return false, ErrClosed
+		}
 		index, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
