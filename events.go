@@ -119,7 +119,8 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 // kept. EventGap says where events are missing.
 //
 // Events are kept for Options.Retention.Age, but at most 100,000, or three for each record in the state
-// if that is more. With the default [Retention], the oldest go earlier when the disk needs their room.
+// if that is more. With the default [Retention], the oldest go earlier when the disk needs their room. Once retention has
+// removed an execution, EventGap stands for its end, and may stand for its earlier events.
 //
 // Event.Execution of an earlier change is derived from the history, so fields that have changed since then have their
 // current values, or are empty.

@@ -52,8 +52,8 @@ type TriggerRequest struct {
 	// execution, also with another At, and set Execution.Duplicate. A key lasts until Retention.Age after
 	// the end of the execution. If the age has no limit, neither has the key. At most 256 bytes.
 	//
-	// An expired key counts until retention removes it, which runs each minute, and first a minute after the start. So
-	// for work that runs once a day, put the date into the key.
+	// An expired key counts until retention removes it, which can take a minute or more. So for work that runs once a
+	// day, put the date into the key.
 	//
 	// For a key that only serves to repeat one call, see [TemporaryKeyPrefix].
 	Key string
@@ -331,9 +331,9 @@ const (
 	answerPatience = time.Second
 )
 
-// TriggerAll enqueues many items of a job, much faster than a [Scheduler.Trigger] for each. It checks all requests
-// before it stores any. They take effect in order, and the execution at an index is that of the request at the same
-// index.
+// TriggerAll enqueues many items of a job, much faster than a [Scheduler.Trigger] for each: up to 400 share one write to
+// the disk. It checks all requests before it stores any. They take effect in order, and the execution at an index is that of the
+// request at the same index.
 //
 // After an error, the result has exactly the executions that were stored, so requests[len(result):] are
 // left. An execution without an ID stands for a request that was refused although a later one was stored.

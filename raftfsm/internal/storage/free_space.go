@@ -206,6 +206,7 @@ func (r *recovery) keepOnlyNewestSnapshot() (err error) {
 	if _, err := openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil { // removes the unfinished ones
 		return err
 	}
+	// This write may need space, too. But no snapshot may go before the log is known to continue the newest.
 	if err := look.dropUnfinishedWrite(); err != nil {
 		return err
 	}
