@@ -30,6 +30,18 @@ func sameWithoutShortcuts(t *testing.T, logs []logEntry) {
 	}
 }
 
+// Otherwise sameWithoutShortcuts would compare the shortcut with itself.
+func TestLoneGroupCanBeSwitchedOff(t *testing.T) {
+	heads := []store.WaitingEntry{{Class: "h", Job: "j", Exec: "x"}}
+	e := &entry{m: &Machine{}, applied: &store.Applied{Level: command.Level}}
+	e.m.waitingForNode = map[string]int{queueOf(heads[0]): 1}
+	for _, e.takesShortcuts = range []bool{true, false} {
+		if e.isAlone(heads) != e.takesShortcuts {
+			t.Errorf("with takesShortcuts %v, isAlone says the opposite", e.takesShortcuts)
+		}
+	}
+}
+
 func TestShortcutsChangeNoByte(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(testlong.Size(6, 300)) {
