@@ -53,8 +53,7 @@ func (w *EventWriter) Add(ev *Event) {
 	case isItem && w.PacksItems:
 		flags |= eventOfItem
 	}
-	b := append(w.List, flags)
-	b = binary.AppendVarint(b, ev.At-w.last.At)
+	b := binary.AppendVarint(append(w.List, flags), ev.At-w.last.At)
 	b = appendText(b, w.last.Job, ev.Job)
 	switch {
 	case flags&eventOfJob != 0:

@@ -14,7 +14,8 @@ import (
 
 // A command removes at most 500 records, and a busy log gives each caller one turn in a while. So with one call at a time,
 // retention would fall behind a thousand callers of Trigger for good. It makes as many calls at once as it needs to remove
-// records twice as fast as executions end. In a service that is not that busy, this is one call.
+// records twice as fast as executions end. In a service that is not that busy, this is one call, and so it is while retention
+// finishes a deletion.
 
 const (
 	commandsPerBatch = 100
@@ -41,7 +42,7 @@ func (f *flow) noteEnd(job string) {
 
 // nextCalls returns how many calls to make at once, after so many have led to this flow.
 func (f *flow) nextCalls(calls int) int {
-	if f.pruned == 0 { // the batch was about versions or audit records, which ends do not add
+	if f.pruned == 0 { // the batch was about versions, audit records or bare keys
 		return 1
 	}
 	needed := calls*2*f.ended/f.pruned + 1

@@ -149,7 +149,7 @@ func TestUnfinishedWriteOnAFullDisk(t *testing.T) {
 		l.syncs.err = syscall.ENOSPC
 		l.cfg.Guard = store.GuardOptions{Floor: smallFiles, Reserve: 2 * smallFiles, Free: func(dir string) (free, total uint64, _ error) {
 			if _, err := os.Stat(filepath.Join(dir, dispensable)); err == nil && l.syncs.err != nil {
-				return 0, size, nil
+				return 0, size, nil //nolint:nilerr // that error is the mark of the full disk, and no failure of this call
 			}
 			l.syncs.err = nil
 			return size, size, nil
