@@ -578,7 +578,7 @@ func (s *Scheduler) executionAfter(job string, res *raftfsm.Result) Execution {
 }
 
 // Parent is the result of an execution, as a job that follows it (Job.Follow) receives it. To read the payload of one
-// that has failed, pass its ID to [Scheduler.Payload].
+// that has failed or was canceled, pass its ID to [Scheduler.Payload].
 type Parent struct {
 	ID              string // of the execution
 	Job             string

@@ -184,6 +184,22 @@ func TestReturnedTimeoutIsNotRetried(t *testing.T) {
 	})
 }
 
+// Under a second name, the wait would not get the signal that the sender knows.
+func TestSecondWaitForASignalAdvisesADelayedItem(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		job := chronos.Queue(r.Scheduler, "job", func(ctx context.Context, _ int) error {
+			_, _ = chronos.Await[int](ctx, "go", -1)
+			_, err := chronos.Await[int](ctx, "go", time.Hour)
+			return err
+		})
+		r.Start()
+		if x := wantStatus(r, trigger(r.T, job, 0, chronos.TriggerRequest{}), chronos.StatusFailed); !strings.Contains(x.Error, "delayed item") {
+			r.T.Errorf("the error is %q", x.Error)
+		}
+	})
+}
+
 // A step whose fallback is a signal must not run again.
 func TestWaitMakesErrorsFinal(t *testing.T) {
 	t.Parallel()

@@ -66,6 +66,9 @@ func (r *Runner) reserve(name string) (*store.Step, error) {
 	case call == nil:
 		call = &stepCall{}
 		r.byName[name] = call
+	case call.called && call.saved.GetAwaited() == store.Awaited_AWAITED_SIGNAL: // a wait under another name would not get this signal
+		return nil, r.mistake(name, "is used twice in one attempt, but a signal comes or times out only once; "+
+			"give each signal its own name, and send a reminder as a delayed item")
 	case call.called:
 		return nil, r.mistake(name, "is used twice in one attempt; in a loop, add the ID of the element to the name")
 	}
