@@ -148,6 +148,10 @@ type (
 	PauseGroup = command.PauseGroup
 	// ResumeGroup ends the pause of a group.
 	ResumeGroup = command.ResumeGroup
+	// PauseInAllJobs begins or ends the pause of a group in all jobs.
+	PauseInAllJobs = command.PauseInAllJobs
+	// AlignGroupPause has a job follow the group's pause in all jobs.
+	AlignGroupPause = command.AlignGroupPause
 	// ScheduleGroup creates or edits the schedule of a group.
 	ScheduleGroup = command.ScheduleGroup
 	// UnscheduleGroup removes the schedule of a group.
@@ -228,6 +232,9 @@ type (
 	Command_ScheduleGroup   = command.Command_ScheduleGroup
 	Command_UnscheduleGroup = command.Command_UnscheduleGroup
 	Erase_GroupSchedule     = command.Erase_GroupSchedule
+	Command_PauseInAllJobs  = command.Command_PauseInAllJobs
+	Command_AlignGroupPause = command.Command_AlignGroupPause
+	Erase_AllJobsPause      = command.Erase_AllJobsPause
 	Erase_BareKey           = command.Erase_BareKey
 	Erase_Unborn            = command.Erase_Unborn
 	Erase_ChildList         = command.Erase_ChildList

@@ -183,7 +183,7 @@ func newLoadable(key []byte) Message {
 		return &Logs{}
 	case prefix == prefixPayloads && isJobItem:
 		return &Payload{}
-	case prefix == prefixGroupPauses && isJobItem:
+	case prefix == prefixGroupPauses && isJobItem, prefix == prefixAllJobsPauses && isJobItself:
 		return &GroupPause{}
 	case prefix == prefixGroupSchedules && isJobItem:
 		return &GroupSchedule{}
@@ -304,7 +304,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
 var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
-	prefixAwaits, prefixSignals, prefixChildLists, prefixUnborn, prefixChildren,
+	prefixAwaits, prefixSignals, prefixChildLists, prefixUnborn, prefixChildren, prefixAllJobsPauses,
 	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixOwed, prefixBackfills, prefixKinds, prefixErasures,
 	prefixNotable, prefixNotableLists, prefixPruned, prefixRetention, prefixChangeIndex, prefixChanges, prefixPayloads,
 	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixBareKeys, prefixSchedule, prefixVersions, prefixJobs,
@@ -333,10 +333,10 @@ func (t *Tx) Unload(most int) (int, error) {
 	return len(keys), nil
 }
 
-// Blank reports whether there are no jobs and no history.
+// Blank reports whether there are no jobs, no history and no pause that a backup could bring, too.
 func (r records) Blank() (bool, error) {
 	blank := true
-	for _, prefix := range []string{prefixJobs, prefixExecutions, prefixVersions} {
+	for _, prefix := range []string{prefixJobs, prefixExecutions, prefixVersions, prefixAllJobsPauses} {
 		err := r.src.Scan([]byte(prefix), nil, func([]byte, func(Message) error) (bool, error) {
 			blank = false
 			return false, nil

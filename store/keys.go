@@ -31,6 +31,7 @@ const (
 	prefixGroups          = "groups/"         // counts of groups of triggers
 	prefixMembers         = "members/"        // index of unfinished and unsuccessful executions, by group
 	prefixGroupPauses     = "grouppauses/"    // pauses of groups
+	prefixAllJobsPauses   = "allpauses/"      // pauses of groups in all jobs
 	prefixGroupSchedules  = "groupschedules/" // schedules of groups
 	prefixGroupSweeps     = "groupsweeps/"    // work on groups that later log entries continue
 	prefixNodes           = "nodes/"          // sessions of nodes

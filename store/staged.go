@@ -35,7 +35,7 @@ const blockSize = codec.FrameSize
 // isStagedKind reports whether the records with a prefix are staged. The others are loaded one by one, because the
 // state machine keeps something in memory about them.
 func isStagedKind(prefix string) bool {
-	return prefix != prefixFollowers && slices.Contains(historyPrefixes, prefix)
+	return prefix != prefixFollowers && prefix != prefixAllJobsPauses && slices.Contains(historyPrefixes, prefix)
 }
 
 // isAttachmentKind reports whether the records with a prefix only hold data of an execution.

@@ -211,6 +211,8 @@ type Command struct {
 	//	*Command_AddChildren
 	//	*Command_AdvanceChildren
 	//	*Command_OpenCall
+	//	*Command_PauseInAllJobs
+	//	*Command_AlignGroupPause
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -824,6 +826,24 @@ func (x *Command) GetOpenCall() *OpenCall {
 	return nil
 }
 
+func (x *Command) GetPauseInAllJobs() *PauseInAllJobs {
+	if x != nil {
+		if x, ok := x.Body.(*Command_PauseInAllJobs); ok {
+			return x.PauseInAllJobs
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAlignGroupPause() *AlignGroupPause {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AlignGroupPause); ok {
+			return x.AlignGroupPause
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -1060,6 +1080,14 @@ type Command_OpenCall struct {
 	OpenCall *OpenCall `protobuf:"bytes,240,opt,name=open_call,json=openCall,proto3,oneof"`
 }
 
+type Command_PauseInAllJobs struct {
+	PauseInAllJobs *PauseInAllJobs `protobuf:"bytes,250,opt,name=pause_in_all_jobs,json=pauseInAllJobs,proto3,oneof"`
+}
+
+type Command_AlignGroupPause struct {
+	AlignGroupPause *AlignGroupPause `protobuf:"bytes,251,opt,name=align_group_pause,json=alignGroupPause,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -1175,6 +1203,10 @@ func (*Command_AddChildren) isCommand_Body() {}
 func (*Command_AdvanceChildren) isCommand_Body() {}
 
 func (*Command_OpenCall) isCommand_Body() {}
+
+func (*Command_PauseInAllJobs) isCommand_Body() {}
+
+func (*Command_AlignGroupPause) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -2202,6 +2234,113 @@ func (x *ResumeGroup) GetGroup() string {
 	return ""
 }
 
+// PauseInAllJobs begins or ends the pause of a group in all jobs. The caller then sends an AlignGroupPause for each job
+// that has the group. From feature level 10 on.
+type PauseInAllJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Ends          bool                   `protobuf:"varint,2,opt,name=ends,proto3" json:"ends,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseInAllJobs) Reset() {
+	*x = PauseInAllJobs{}
+	mi := &file_raftfsm_command_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseInAllJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseInAllJobs) ProtoMessage() {}
+
+func (x *PauseInAllJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseInAllJobs.ProtoReflect.Descriptor instead.
+func (*PauseInAllJobs) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PauseInAllJobs) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *PauseInAllJobs) GetEnds() bool {
+	if x != nil {
+		return x.Ends
+	}
+	return false
+}
+
+// AlignGroupPause has a job follow the group's pause in all jobs, or the end of that. From feature level 10 on.
+type AlignGroupPause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Group         string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlignGroupPause) Reset() {
+	*x = AlignGroupPause{}
+	mi := &file_raftfsm_command_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlignGroupPause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlignGroupPause) ProtoMessage() {}
+
+func (x *AlignGroupPause) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlignGroupPause.ProtoReflect.Descriptor instead.
+func (*AlignGroupPause) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *AlignGroupPause) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *AlignGroupPause) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 // ScheduleGroup creates or edits the schedule of a group. From feature level 7 on.
 type ScheduleGroup struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -2226,7 +2365,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2238,7 +2377,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2251,7 +2390,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScheduleGroup) GetJob() string {
@@ -2365,7 +2504,7 @@ type UnscheduleGroup struct {
 
 func (x *UnscheduleGroup) Reset() {
 	*x = UnscheduleGroup{}
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2516,7 @@ func (x *UnscheduleGroup) String() string {
 func (*UnscheduleGroup) ProtoMessage() {}
 
 func (x *UnscheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2529,7 @@ func (x *UnscheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnscheduleGroup.ProtoReflect.Descriptor instead.
 func (*UnscheduleGroup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UnscheduleGroup) GetJob() string {
@@ -2433,7 +2572,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2445,7 +2584,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2597,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -2494,7 +2633,7 @@ type RetryNow struct {
 
 func (x *RetryNow) Reset() {
 	*x = RetryNow{}
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2645,7 @@ func (x *RetryNow) String() string {
 func (*RetryNow) ProtoMessage() {}
 
 func (x *RetryNow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2658,7 @@ func (x *RetryNow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNow.ProtoReflect.Descriptor instead.
 func (*RetryNow) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetryNow) GetJob() string {
@@ -2554,7 +2693,7 @@ type StartTriggers struct {
 
 func (x *StartTriggers) Reset() {
 	*x = StartTriggers{}
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2705,7 @@ func (x *StartTriggers) String() string {
 func (*StartTriggers) ProtoMessage() {}
 
 func (x *StartTriggers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2718,7 @@ func (x *StartTriggers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartTriggers.ProtoReflect.Descriptor instead.
 func (*StartTriggers) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StartTriggers) GetJob() string {
@@ -2608,7 +2747,7 @@ type MoveTrigger struct {
 
 func (x *MoveTrigger) Reset() {
 	*x = MoveTrigger{}
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2620,7 +2759,7 @@ func (x *MoveTrigger) String() string {
 func (*MoveTrigger) ProtoMessage() {}
 
 func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2633,7 +2772,7 @@ func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTrigger.ProtoReflect.Descriptor instead.
 func (*MoveTrigger) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MoveTrigger) GetJob() string {
@@ -2668,7 +2807,7 @@ type SkipRun struct {
 
 func (x *SkipRun) Reset() {
 	*x = SkipRun{}
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2819,7 @@ func (x *SkipRun) String() string {
 func (*SkipRun) ProtoMessage() {}
 
 func (x *SkipRun) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2832,7 @@ func (x *SkipRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipRun.ProtoReflect.Descriptor instead.
 func (*SkipRun) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SkipRun) GetJob() string {
@@ -2722,7 +2861,7 @@ type CheckRate struct {
 
 func (x *CheckRate) Reset() {
 	*x = CheckRate{}
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2734,7 +2873,7 @@ func (x *CheckRate) String() string {
 func (*CheckRate) ProtoMessage() {}
 
 func (x *CheckRate) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2747,7 +2886,7 @@ func (x *CheckRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRate.ProtoReflect.Descriptor instead.
 func (*CheckRate) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckRate) GetKey() string {
@@ -2779,7 +2918,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +2930,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +2943,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Backfill) GetJob() string {
@@ -2863,7 +3002,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2875,7 +3014,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2888,7 +3027,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CancelBackfill) GetJob() string {
@@ -2933,7 +3072,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2945,7 +3084,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2958,7 +3097,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Cancel) GetJob() string {
@@ -3035,7 +3174,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3047,7 +3186,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3060,7 +3199,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Finish) GetJob() string {
@@ -3285,7 +3424,7 @@ type HandBack struct {
 
 func (x *HandBack) Reset() {
 	*x = HandBack{}
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3436,7 @@ func (x *HandBack) String() string {
 func (*HandBack) ProtoMessage() {}
 
 func (x *HandBack) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3449,7 @@ func (x *HandBack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandBack.ProtoReflect.Descriptor instead.
 func (*HandBack) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HandBack) GetJob() string {
@@ -3401,7 +3540,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3552,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3565,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Open) GetNode() string {
@@ -3506,7 +3645,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3657,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3670,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Resolve) GetNode() string {
@@ -3584,7 +3723,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3596,7 +3735,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3609,7 +3748,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Expire) GetNode() string {
@@ -3657,7 +3796,7 @@ type Raise struct {
 
 func (x *Raise) Reset() {
 	*x = Raise{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3669,7 +3808,7 @@ func (x *Raise) String() string {
 func (*Raise) ProtoMessage() {}
 
 func (x *Raise) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3682,7 +3821,7 @@ func (x *Raise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Raise.ProtoReflect.Descriptor instead.
 func (*Raise) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Raise) GetLevel() uint32 {
@@ -3708,7 +3847,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3720,7 +3859,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3733,7 +3872,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Hold) GetNode() string {
@@ -3783,7 +3922,7 @@ type LimitJobs struct {
 
 func (x *LimitJobs) Reset() {
 	*x = LimitJobs{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +3934,7 @@ func (x *LimitJobs) String() string {
 func (*LimitJobs) ProtoMessage() {}
 
 func (x *LimitJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +3947,7 @@ func (x *LimitJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitJobs.ProtoReflect.Descriptor instead.
 func (*LimitJobs) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LimitJobs) GetNode() string {
@@ -3845,7 +3984,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +3996,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +4009,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Acquire) GetName() string {
@@ -3912,7 +4051,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3924,7 +4063,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3937,7 +4076,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Release) GetName() string {
@@ -3967,7 +4106,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3979,7 +4118,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3992,7 +4131,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Forget) GetNode() string {
@@ -4039,7 +4178,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4051,7 +4190,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4064,7 +4203,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Load) GetRestore() []byte {
@@ -4155,7 +4294,7 @@ type ClaimBackup struct {
 
 func (x *ClaimBackup) Reset() {
 	*x = ClaimBackup{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4306,7 @@ func (x *ClaimBackup) String() string {
 func (*ClaimBackup) ProtoMessage() {}
 
 func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4319,7 @@ func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
 func (*ClaimBackup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClaimBackup) GetNumber() uint64 {
@@ -4208,7 +4347,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4359,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4372,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -4262,7 +4401,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4413,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4426,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -4308,7 +4447,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4320,7 +4459,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4333,7 +4472,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -4354,7 +4493,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4505,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4518,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -4404,7 +4543,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4416,7 +4555,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4429,7 +4568,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Ready) GetJob() string {
@@ -4486,7 +4625,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4637,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4650,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -4541,7 +4680,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4692,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4705,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -4606,7 +4745,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +4757,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +4770,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Prune) GetJob() string {
@@ -4689,7 +4828,7 @@ type PruneExpired struct {
 
 func (x *PruneExpired) Reset() {
 	*x = PruneExpired{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4701,7 +4840,7 @@ func (x *PruneExpired) String() string {
 func (*PruneExpired) ProtoMessage() {}
 
 func (x *PruneExpired) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4714,7 +4853,7 @@ func (x *PruneExpired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneExpired.ProtoReflect.Descriptor instead.
 func (*PruneExpired) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PruneExpired) GetBefore() int64 {
@@ -4743,7 +4882,7 @@ type Shed struct {
 
 func (x *Shed) Reset() {
 	*x = Shed{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4755,7 +4894,7 @@ func (x *Shed) String() string {
 func (*Shed) ProtoMessage() {}
 
 func (x *Shed) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4768,7 +4907,7 @@ func (x *Shed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shed.ProtoReflect.Descriptor instead.
 func (*Shed) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Shed) GetExecutions() []string {
@@ -4797,7 +4936,7 @@ type BeginErasure struct {
 
 func (x *BeginErasure) Reset() {
 	*x = BeginErasure{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4809,7 +4948,7 @@ func (x *BeginErasure) String() string {
 func (*BeginErasure) ProtoMessage() {}
 
 func (x *BeginErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4822,7 +4961,7 @@ func (x *BeginErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginErasure.ProtoReflect.Descriptor instead.
 func (*BeginErasure) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BeginErasure) GetOfJob() bool {
@@ -4857,6 +4996,7 @@ type Erase struct {
 	//	*Erase_BareKey
 	//	*Erase_ChildList
 	//	*Erase_Unborn
+	//	*Erase_AllJobsPause
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4864,7 +5004,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4876,7 +5016,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4889,7 +5029,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Erase) GetErasure() uint64 {
@@ -5003,6 +5143,15 @@ func (x *Erase) GetUnborn() *ErasedUnborn {
 	return nil
 }
 
+func (x *Erase) GetAllJobsPause() string {
+	if x != nil {
+		if x, ok := x.What.(*Erase_AllJobsPause); ok {
+			return x.AllJobsPause
+		}
+	}
+	return ""
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -5047,6 +5196,10 @@ type Erase_Unborn struct {
 	Unborn *ErasedUnborn `protobuf:"bytes,11,opt,name=unborn,proto3,oneof"` // from feature level 10 on
 }
 
+type Erase_AllJobsPause struct {
+	AllJobsPause string `protobuf:"bytes,12,opt,name=all_jobs_pause,json=allJobsPause,proto3,oneof"` // the name of the group. From feature level 10 on
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -5067,6 +5220,8 @@ func (*Erase_ChildList) isErase_What() {}
 
 func (*Erase_Unborn) isErase_What() {}
 
+func (*Erase_AllJobsPause) isErase_What() {}
+
 // ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5079,7 +5234,7 @@ type ErasedNotable struct {
 
 func (x *ErasedNotable) Reset() {
 	*x = ErasedNotable{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5091,7 +5246,7 @@ func (x *ErasedNotable) String() string {
 func (*ErasedNotable) ProtoMessage() {}
 
 func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5104,7 +5259,7 @@ func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
 func (*ErasedNotable) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ErasedNotable) GetId() []byte {
@@ -5140,7 +5295,7 @@ type ErasedUnborn struct {
 
 func (x *ErasedUnborn) Reset() {
 	*x = ErasedUnborn{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5307,7 @@ func (x *ErasedUnborn) String() string {
 func (*ErasedUnborn) ProtoMessage() {}
 
 func (x *ErasedUnborn) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5320,7 @@ func (x *ErasedUnborn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedUnborn.ProtoReflect.Descriptor instead.
 func (*ErasedUnborn) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ErasedUnborn) GetList() uint64 {
@@ -5200,7 +5355,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5212,7 +5367,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5225,7 +5380,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -5258,7 +5413,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5425,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5438,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -5349,7 +5504,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5361,7 +5516,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5374,7 +5529,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -5427,7 +5582,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5439,7 +5594,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5452,7 +5607,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Redrive) GetJob() string {
@@ -5516,7 +5671,7 @@ type MakeUp struct {
 
 func (x *MakeUp) Reset() {
 	*x = MakeUp{}
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5683,7 @@ func (x *MakeUp) String() string {
 func (*MakeUp) ProtoMessage() {}
 
 func (x *MakeUp) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[55]
+	mi := &file_raftfsm_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5696,7 @@ func (x *MakeUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MakeUp.ProtoReflect.Descriptor instead.
 func (*MakeUp) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MakeUp) GetJob() string {
@@ -5615,7 +5770,7 @@ type KeepPayload struct {
 
 func (x *KeepPayload) Reset() {
 	*x = KeepPayload{}
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5627,7 +5782,7 @@ func (x *KeepPayload) String() string {
 func (*KeepPayload) ProtoMessage() {}
 
 func (x *KeepPayload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[56]
+	mi := &file_raftfsm_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5640,7 +5795,7 @@ func (x *KeepPayload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepPayload.ProtoReflect.Descriptor instead.
 func (*KeepPayload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *KeepPayload) GetJob() string {
@@ -5691,7 +5846,7 @@ type DropResults struct {
 
 func (x *DropResults) Reset() {
 	*x = DropResults{}
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +5858,7 @@ func (x *DropResults) String() string {
 func (*DropResults) ProtoMessage() {}
 
 func (x *DropResults) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[57]
+	mi := &file_raftfsm_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +5871,7 @@ func (x *DropResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropResults.ProtoReflect.Descriptor instead.
 func (*DropResults) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{57}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DropResults) GetJob() string {
@@ -5751,7 +5906,7 @@ type NoteRetention struct {
 
 func (x *NoteRetention) Reset() {
 	*x = NoteRetention{}
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5918,7 @@ func (x *NoteRetention) String() string {
 func (*NoteRetention) ProtoMessage() {}
 
 func (x *NoteRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[58]
+	mi := &file_raftfsm_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5931,7 @@ func (x *NoteRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRetention.ProtoReflect.Descriptor instead.
 func (*NoteRetention) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{58}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *NoteRetention) GetSet() *store.Retention {
@@ -5806,7 +5961,7 @@ type Guard struct {
 
 func (x *Guard) Reset() {
 	*x = Guard{}
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5818,7 +5973,7 @@ func (x *Guard) String() string {
 func (*Guard) ProtoMessage() {}
 
 func (x *Guard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[59]
+	mi := &file_raftfsm_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5831,7 +5986,7 @@ func (x *Guard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Guard.ProtoReflect.Descriptor instead.
 func (*Guard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{59}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Guard) GetFences() []uint32 {
@@ -5872,7 +6027,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5884,7 +6039,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[60]
+	mi := &file_raftfsm_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5897,7 +6052,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{60}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Fence) GetNumber() uint32 {
@@ -5918,7 +6073,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +6085,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[61]
+	mi := &file_raftfsm_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5943,7 +6098,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{61}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Receipt) GetJob() string {
@@ -5975,7 +6130,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5987,7 +6142,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[62]
+	mi := &file_raftfsm_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6000,7 +6155,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{62}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Signal) GetJob() string {
@@ -6058,7 +6213,7 @@ type TimeOut struct {
 
 func (x *TimeOut) Reset() {
 	*x = TimeOut{}
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6070,7 +6225,7 @@ func (x *TimeOut) String() string {
 func (*TimeOut) ProtoMessage() {}
 
 func (x *TimeOut) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[63]
+	mi := &file_raftfsm_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6083,7 +6238,7 @@ func (x *TimeOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimeOut.ProtoReflect.Descriptor instead.
 func (*TimeOut) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{63}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TimeOut) GetJob() string {
@@ -6132,7 +6287,7 @@ type AddChildren struct {
 
 func (x *AddChildren) Reset() {
 	*x = AddChildren{}
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6144,7 +6299,7 @@ func (x *AddChildren) String() string {
 func (*AddChildren) ProtoMessage() {}
 
 func (x *AddChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[64]
+	mi := &file_raftfsm_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6157,7 +6312,7 @@ func (x *AddChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddChildren.ProtoReflect.Descriptor instead.
 func (*AddChildren) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{64}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AddChildren) GetJob() string {
@@ -6227,7 +6382,7 @@ type OpenCall struct {
 
 func (x *OpenCall) Reset() {
 	*x = OpenCall{}
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6394,7 @@ func (x *OpenCall) String() string {
 func (*OpenCall) ProtoMessage() {}
 
 func (x *OpenCall) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[65]
+	mi := &file_raftfsm_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6252,7 +6407,7 @@ func (x *OpenCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCall.ProtoReflect.Descriptor instead.
 func (*OpenCall) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{65}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *OpenCall) GetJob() string {
@@ -6279,7 +6434,7 @@ type AdvanceChildren struct {
 
 func (x *AdvanceChildren) Reset() {
 	*x = AdvanceChildren{}
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6291,7 +6446,7 @@ func (x *AdvanceChildren) String() string {
 func (*AdvanceChildren) ProtoMessage() {}
 
 func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[66]
+	mi := &file_raftfsm_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6304,7 +6459,7 @@ func (x *AdvanceChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceChildren.ProtoReflect.Descriptor instead.
 func (*AdvanceChildren) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{66}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdvanceChildren) GetList() uint64 {
@@ -6323,7 +6478,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6335,7 +6490,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[67]
+	mi := &file_raftfsm_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6348,7 +6503,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{67}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
 }
 
 // Result is the answer to one command.
@@ -6370,7 +6525,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6382,7 +6537,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[68]
+	mi := &file_raftfsm_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6395,7 +6550,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{68}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Result) GetCode() Code {
@@ -6479,7 +6634,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6491,7 +6646,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[69]
+	mi := &file_raftfsm_command_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6504,7 +6659,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{69}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -6536,7 +6691,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6548,7 +6703,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[70]
+	mi := &file_raftfsm_command_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6561,7 +6716,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{70}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -6620,7 +6775,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6632,7 +6787,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[71]
+	mi := &file_raftfsm_command_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6645,7 +6800,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{71}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Disk) GetRoom() int64 {
@@ -6703,7 +6858,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[72]
+	mi := &file_raftfsm_command_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6715,7 +6870,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[72]
+	mi := &file_raftfsm_command_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6728,7 +6883,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{72}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -6825,7 +6980,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[73]
+	mi := &file_raftfsm_command_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6837,7 +6992,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[73]
+	mi := &file_raftfsm_command_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6850,7 +7005,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{73}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Heard) GetNode() string {
@@ -6915,7 +7070,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xd1\x1d\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xf7\x1e\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -6987,7 +7142,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\btime_out\x18\xe7\x01 \x01(\v2\x1b.chronos.raftfsm.v1.TimeOutH\x00R\atimeOut\x12E\n" +
 	"\fadd_children\x18\xe8\x01 \x01(\v2\x1f.chronos.raftfsm.v1.AddChildrenH\x00R\vaddChildren\x12Q\n" +
 	"\x10advance_children\x18\xe9\x01 \x01(\v2#.chronos.raftfsm.v1.AdvanceChildrenH\x00R\x0fadvanceChildren\x12<\n" +
-	"\topen_call\x18\xf0\x01 \x01(\v2\x1c.chronos.raftfsm.v1.OpenCallH\x00R\bopenCallB\x06\n" +
+	"\topen_call\x18\xf0\x01 \x01(\v2\x1c.chronos.raftfsm.v1.OpenCallH\x00R\bopenCall\x12P\n" +
+	"\x11pause_in_all_jobs\x18\xfa\x01 \x01(\v2\".chronos.raftfsm.v1.PauseInAllJobsH\x00R\x0epauseInAllJobs\x12R\n" +
+	"\x11align_group_pause\x18\xfb\x01 \x01(\v2#.chronos.raftfsm.v1.AlignGroupPauseH\x00R\x0falignGroupPauseB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -7089,6 +7246,12 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\":\n" +
+	"\x0ePauseInAllJobs\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x12\n" +
+	"\x04ends\x18\x02 \x01(\bR\x04ends\"9\n" +
+	"\x0fAlignGroupPause\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\x84\x04\n" +
 	"\rScheduleGroup\x12\x10\n" +
@@ -7302,7 +7465,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fonly_details\x18\x02 \x01(\bR\vonlyDetails\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xe1\x03\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\x89\x04\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -7320,7 +7483,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"child_list\x18\n" +
 	" \x01(\x04H\x00R\tchildList\x12:\n" +
-	"\x06unborn\x18\v \x01(\v2 .chronos.raftfsm.v1.ErasedUnbornH\x00R\x06unbornB\x06\n" +
+	"\x06unborn\x18\v \x01(\v2 .chronos.raftfsm.v1.ErasedUnbornH\x00R\x06unborn\x12&\n" +
+	"\x0eall_jobs_pause\x18\f \x01(\tH\x00R\fallJobsPauseB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
@@ -7494,7 +7658,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                 // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),             // 1: chronos.raftfsm.v1.Batch
@@ -7510,189 +7674,193 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Trigger)(nil),           // 11: chronos.raftfsm.v1.Trigger
 	(*PauseGroup)(nil),        // 12: chronos.raftfsm.v1.PauseGroup
 	(*ResumeGroup)(nil),       // 13: chronos.raftfsm.v1.ResumeGroup
-	(*ScheduleGroup)(nil),     // 14: chronos.raftfsm.v1.ScheduleGroup
-	(*UnscheduleGroup)(nil),   // 15: chronos.raftfsm.v1.UnscheduleGroup
-	(*Dismiss)(nil),           // 16: chronos.raftfsm.v1.Dismiss
-	(*RetryNow)(nil),          // 17: chronos.raftfsm.v1.RetryNow
-	(*StartTriggers)(nil),     // 18: chronos.raftfsm.v1.StartTriggers
-	(*MoveTrigger)(nil),       // 19: chronos.raftfsm.v1.MoveTrigger
-	(*SkipRun)(nil),           // 20: chronos.raftfsm.v1.SkipRun
-	(*CheckRate)(nil),         // 21: chronos.raftfsm.v1.CheckRate
-	(*Backfill)(nil),          // 22: chronos.raftfsm.v1.Backfill
-	(*CancelBackfill)(nil),    // 23: chronos.raftfsm.v1.CancelBackfill
-	(*Cancel)(nil),            // 24: chronos.raftfsm.v1.Cancel
-	(*Finish)(nil),            // 25: chronos.raftfsm.v1.Finish
-	(*HandBack)(nil),          // 26: chronos.raftfsm.v1.HandBack
-	(*Open)(nil),              // 27: chronos.raftfsm.v1.Open
-	(*Resolve)(nil),           // 28: chronos.raftfsm.v1.Resolve
-	(*Expire)(nil),            // 29: chronos.raftfsm.v1.Expire
-	(*Raise)(nil),             // 30: chronos.raftfsm.v1.Raise
-	(*Hold)(nil),              // 31: chronos.raftfsm.v1.Hold
-	(*LimitJobs)(nil),         // 32: chronos.raftfsm.v1.LimitJobs
-	(*Acquire)(nil),           // 33: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),           // 34: chronos.raftfsm.v1.Release
-	(*Forget)(nil),            // 35: chronos.raftfsm.v1.Forget
-	(*Load)(nil),              // 36: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),       // 37: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),            // 38: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),     // 39: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),       // 40: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),            // 41: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),             // 42: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),          // 43: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),      // 44: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),             // 45: chronos.raftfsm.v1.Prune
-	(*PruneExpired)(nil),      // 46: chronos.raftfsm.v1.PruneExpired
-	(*Shed)(nil),              // 47: chronos.raftfsm.v1.Shed
-	(*BeginErasure)(nil),      // 48: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),             // 49: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),     // 50: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedUnborn)(nil),      // 51: chronos.raftfsm.v1.ErasedUnborn
-	(*ErasedParent)(nil),      // 52: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),        // 53: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),    // 54: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),           // 55: chronos.raftfsm.v1.Redrive
-	(*MakeUp)(nil),            // 56: chronos.raftfsm.v1.MakeUp
-	(*KeepPayload)(nil),       // 57: chronos.raftfsm.v1.KeepPayload
-	(*DropResults)(nil),       // 58: chronos.raftfsm.v1.DropResults
-	(*NoteRetention)(nil),     // 59: chronos.raftfsm.v1.NoteRetention
-	(*Guard)(nil),             // 60: chronos.raftfsm.v1.Guard
-	(*Fence)(nil),             // 61: chronos.raftfsm.v1.Fence
-	(*Receipt)(nil),           // 62: chronos.raftfsm.v1.Receipt
-	(*Signal)(nil),            // 63: chronos.raftfsm.v1.Signal
-	(*TimeOut)(nil),           // 64: chronos.raftfsm.v1.TimeOut
-	(*AddChildren)(nil),       // 65: chronos.raftfsm.v1.AddChildren
-	(*OpenCall)(nil),          // 66: chronos.raftfsm.v1.OpenCall
-	(*AdvanceChildren)(nil),   // 67: chronos.raftfsm.v1.AdvanceChildren
-	(*Barrier)(nil),           // 68: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),            // 69: chronos.raftfsm.v1.Result
-	(*Mark)(nil),              // 70: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),              // 71: chronos.raftfsm.v1.Beat
-	(*Disk)(nil),              // 72: chronos.raftfsm.v1.Disk
-	(*Report)(nil),            // 73: chronos.raftfsm.v1.Report
-	(*Heard)(nil),             // 74: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),     // 75: chronos.store.v1.Notable
-	(store.Status)(0),         // 76: chronos.store.v1.Status
-	(store.Reason)(0),         // 77: chronos.store.v1.Reason
-	(*store.Definition)(nil),  // 78: chronos.store.v1.Definition
-	(store.Overlap)(0),        // 79: chronos.store.v1.Overlap
-	(*store.Trace)(nil),       // 80: chronos.store.v1.Trace
-	(*store.Timing)(nil),      // 81: chronos.store.v1.Timing
-	(*store.Progress)(nil),    // 82: chronos.store.v1.Progress
-	(*store.Retry)(nil),       // 83: chronos.store.v1.Retry
-	(store.Awaited)(0),        // 84: chronos.store.v1.Awaited
-	(*store.CallFailure)(nil), // 85: chronos.store.v1.CallFailure
-	(*store.Label)(nil),       // 86: chronos.store.v1.Label
-	(*store.JobLimit)(nil),    // 87: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil),  // 88: chronos.store.v1.AttemptLog
-	(*store.Retention)(nil),   // 89: chronos.store.v1.Retention
+	(*PauseInAllJobs)(nil),    // 14: chronos.raftfsm.v1.PauseInAllJobs
+	(*AlignGroupPause)(nil),   // 15: chronos.raftfsm.v1.AlignGroupPause
+	(*ScheduleGroup)(nil),     // 16: chronos.raftfsm.v1.ScheduleGroup
+	(*UnscheduleGroup)(nil),   // 17: chronos.raftfsm.v1.UnscheduleGroup
+	(*Dismiss)(nil),           // 18: chronos.raftfsm.v1.Dismiss
+	(*RetryNow)(nil),          // 19: chronos.raftfsm.v1.RetryNow
+	(*StartTriggers)(nil),     // 20: chronos.raftfsm.v1.StartTriggers
+	(*MoveTrigger)(nil),       // 21: chronos.raftfsm.v1.MoveTrigger
+	(*SkipRun)(nil),           // 22: chronos.raftfsm.v1.SkipRun
+	(*CheckRate)(nil),         // 23: chronos.raftfsm.v1.CheckRate
+	(*Backfill)(nil),          // 24: chronos.raftfsm.v1.Backfill
+	(*CancelBackfill)(nil),    // 25: chronos.raftfsm.v1.CancelBackfill
+	(*Cancel)(nil),            // 26: chronos.raftfsm.v1.Cancel
+	(*Finish)(nil),            // 27: chronos.raftfsm.v1.Finish
+	(*HandBack)(nil),          // 28: chronos.raftfsm.v1.HandBack
+	(*Open)(nil),              // 29: chronos.raftfsm.v1.Open
+	(*Resolve)(nil),           // 30: chronos.raftfsm.v1.Resolve
+	(*Expire)(nil),            // 31: chronos.raftfsm.v1.Expire
+	(*Raise)(nil),             // 32: chronos.raftfsm.v1.Raise
+	(*Hold)(nil),              // 33: chronos.raftfsm.v1.Hold
+	(*LimitJobs)(nil),         // 34: chronos.raftfsm.v1.LimitJobs
+	(*Acquire)(nil),           // 35: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),           // 36: chronos.raftfsm.v1.Release
+	(*Forget)(nil),            // 37: chronos.raftfsm.v1.Forget
+	(*Load)(nil),              // 38: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),       // 39: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),            // 40: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),     // 41: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),       // 42: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),            // 43: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),             // 44: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),          // 45: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),      // 46: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),             // 47: chronos.raftfsm.v1.Prune
+	(*PruneExpired)(nil),      // 48: chronos.raftfsm.v1.PruneExpired
+	(*Shed)(nil),              // 49: chronos.raftfsm.v1.Shed
+	(*BeginErasure)(nil),      // 50: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),             // 51: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),     // 52: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedUnborn)(nil),      // 53: chronos.raftfsm.v1.ErasedUnborn
+	(*ErasedParent)(nil),      // 54: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),        // 55: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),    // 56: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),           // 57: chronos.raftfsm.v1.Redrive
+	(*MakeUp)(nil),            // 58: chronos.raftfsm.v1.MakeUp
+	(*KeepPayload)(nil),       // 59: chronos.raftfsm.v1.KeepPayload
+	(*DropResults)(nil),       // 60: chronos.raftfsm.v1.DropResults
+	(*NoteRetention)(nil),     // 61: chronos.raftfsm.v1.NoteRetention
+	(*Guard)(nil),             // 62: chronos.raftfsm.v1.Guard
+	(*Fence)(nil),             // 63: chronos.raftfsm.v1.Fence
+	(*Receipt)(nil),           // 64: chronos.raftfsm.v1.Receipt
+	(*Signal)(nil),            // 65: chronos.raftfsm.v1.Signal
+	(*TimeOut)(nil),           // 66: chronos.raftfsm.v1.TimeOut
+	(*AddChildren)(nil),       // 67: chronos.raftfsm.v1.AddChildren
+	(*OpenCall)(nil),          // 68: chronos.raftfsm.v1.OpenCall
+	(*AdvanceChildren)(nil),   // 69: chronos.raftfsm.v1.AdvanceChildren
+	(*Barrier)(nil),           // 70: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),            // 71: chronos.raftfsm.v1.Result
+	(*Mark)(nil),              // 72: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),              // 73: chronos.raftfsm.v1.Beat
+	(*Disk)(nil),              // 74: chronos.raftfsm.v1.Disk
+	(*Report)(nil),            // 75: chronos.raftfsm.v1.Report
+	(*Heard)(nil),             // 76: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),     // 77: chronos.store.v1.Notable
+	(store.Status)(0),         // 78: chronos.store.v1.Status
+	(store.Reason)(0),         // 79: chronos.store.v1.Reason
+	(*store.Definition)(nil),  // 80: chronos.store.v1.Definition
+	(store.Overlap)(0),        // 81: chronos.store.v1.Overlap
+	(*store.Trace)(nil),       // 82: chronos.store.v1.Trace
+	(*store.Timing)(nil),      // 83: chronos.store.v1.Timing
+	(*store.Progress)(nil),    // 84: chronos.store.v1.Progress
+	(*store.Retry)(nil),       // 85: chronos.store.v1.Retry
+	(store.Awaited)(0),        // 86: chronos.store.v1.Awaited
+	(*store.CallFailure)(nil), // 87: chronos.store.v1.CallFailure
+	(*store.Label)(nil),       // 88: chronos.store.v1.Label
+	(*store.JobLimit)(nil),    // 89: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil),  // 90: chronos.store.v1.AttemptLog
+	(*store.Retention)(nil),   // 91: chronos.store.v1.Retention
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,   // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	75,  // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
-	60,  // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
+	77,  // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	62,  // 2: chronos.raftfsm.v1.Command.guard:type_name -> chronos.raftfsm.v1.Guard
 	4,   // 3: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	6,   // 4: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	7,   // 5: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
 	8,   // 6: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
 	9,   // 7: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
 	11,  // 8: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	22,  // 9: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	24,  // 10: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	25,  // 11: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	26,  // 12: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	27,  // 13: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	28,  // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	42,  // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	45,  // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	55,  // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	68,  // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	29,  // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	33,  // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	34,  // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	30,  // 22: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	36,  // 23: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	41,  // 24: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	37,  // 25: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	35,  // 26: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	31,  // 27: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	18,  // 28: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	19,  // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	20,  // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	21,  // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	53,  // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	54,  // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	39,  // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	40,  // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	46,  // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	23,  // 37: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	43,  // 38: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	44,  // 39: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	17,  // 40: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	24,  // 9: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	26,  // 10: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	27,  // 11: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	28,  // 12: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	29,  // 13: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	30,  // 14: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	44,  // 15: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	47,  // 16: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	57,  // 17: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	70,  // 18: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	31,  // 19: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	35,  // 20: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	36,  // 21: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	32,  // 22: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	38,  // 23: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	43,  // 24: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	39,  // 25: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	37,  // 26: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	33,  // 27: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	20,  // 28: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	21,  // 29: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	22,  // 30: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	23,  // 31: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	55,  // 32: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	56,  // 33: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	41,  // 34: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	42,  // 35: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	48,  // 36: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	25,  // 37: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	45,  // 38: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	46,  // 39: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	19,  // 40: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
 	12,  // 41: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
 	13,  // 42: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	48,  // 43: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	49,  // 44: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	32,  // 45: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
-	14,  // 46: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
-	15,  // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
-	16,  // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
-	47,  // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
-	56,  // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
-	57,  // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
-	58,  // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
-	59,  // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
-	61,  // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
-	62,  // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
-	63,  // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
-	64,  // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
-	65,  // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
-	67,  // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
-	66,  // 60: chronos.raftfsm.v1.Command.open_call:type_name -> chronos.raftfsm.v1.OpenCall
-	76,  // 61: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	77,  // 62: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	78,  // 63: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,   // 64: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	5,   // 65: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,   // 66: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,   // 67: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,   // 68: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	10,  // 69: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	79,  // 70: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	80,  // 71: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	81,  // 72: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,   // 73: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
-	5,   // 74: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
-	3,   // 75: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
-	79,  // 76: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	76,  // 77: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	82,  // 78: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	83,  // 79: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	84,  // 80: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
-	85,  // 81: chronos.raftfsm.v1.Finish.call_failure:type_name -> chronos.store.v1.CallFailure
-	86,  // 82: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	87,  // 83: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	38,  // 84: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	77,  // 85: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	52,  // 86: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	50,  // 87: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	51,  // 88: chronos.raftfsm.v1.Erase.unborn:type_name -> chronos.raftfsm.v1.ErasedUnborn
-	82,  // 89: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	88,  // 90: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	89,  // 91: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
-	89,  // 92: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
-	0,   // 93: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	76,  // 94: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	70,  // 95: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	72,  // 96: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
-	74,  // 97: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	70,  // 98: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	72,  // 99: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
-	100, // [100:100] is the sub-list for method output_type
-	100, // [100:100] is the sub-list for method input_type
-	100, // [100:100] is the sub-list for extension type_name
-	100, // [100:100] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	50,  // 43: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	51,  // 44: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	34,  // 45: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	16,  // 46: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
+	17,  // 47: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
+	18,  // 48: chronos.raftfsm.v1.Command.dismiss:type_name -> chronos.raftfsm.v1.Dismiss
+	49,  // 49: chronos.raftfsm.v1.Command.shed:type_name -> chronos.raftfsm.v1.Shed
+	58,  // 50: chronos.raftfsm.v1.Command.make_up:type_name -> chronos.raftfsm.v1.MakeUp
+	59,  // 51: chronos.raftfsm.v1.Command.keep_payload:type_name -> chronos.raftfsm.v1.KeepPayload
+	60,  // 52: chronos.raftfsm.v1.Command.drop_results:type_name -> chronos.raftfsm.v1.DropResults
+	61,  // 53: chronos.raftfsm.v1.Command.note_retention:type_name -> chronos.raftfsm.v1.NoteRetention
+	63,  // 54: chronos.raftfsm.v1.Command.fence:type_name -> chronos.raftfsm.v1.Fence
+	64,  // 55: chronos.raftfsm.v1.Command.receipt:type_name -> chronos.raftfsm.v1.Receipt
+	65,  // 56: chronos.raftfsm.v1.Command.signal:type_name -> chronos.raftfsm.v1.Signal
+	66,  // 57: chronos.raftfsm.v1.Command.time_out:type_name -> chronos.raftfsm.v1.TimeOut
+	67,  // 58: chronos.raftfsm.v1.Command.add_children:type_name -> chronos.raftfsm.v1.AddChildren
+	69,  // 59: chronos.raftfsm.v1.Command.advance_children:type_name -> chronos.raftfsm.v1.AdvanceChildren
+	68,  // 60: chronos.raftfsm.v1.Command.open_call:type_name -> chronos.raftfsm.v1.OpenCall
+	14,  // 61: chronos.raftfsm.v1.Command.pause_in_all_jobs:type_name -> chronos.raftfsm.v1.PauseInAllJobs
+	15,  // 62: chronos.raftfsm.v1.Command.align_group_pause:type_name -> chronos.raftfsm.v1.AlignGroupPause
+	78,  // 63: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	79,  // 64: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	80,  // 65: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,   // 66: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	5,   // 67: chronos.raftfsm.v1.Put.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,   // 68: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,   // 69: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,   // 70: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	10,  // 71: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	81,  // 72: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	82,  // 73: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	83,  // 74: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,   // 75: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
+	5,   // 76: chronos.raftfsm.v1.ScheduleGroup.left_out:type_name -> chronos.raftfsm.v1.LeftOut
+	3,   // 77: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	81,  // 78: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	78,  // 79: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	84,  // 80: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	85,  // 81: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	86,  // 82: chronos.raftfsm.v1.Finish.awaited:type_name -> chronos.store.v1.Awaited
+	87,  // 83: chronos.raftfsm.v1.Finish.call_failure:type_name -> chronos.store.v1.CallFailure
+	88,  // 84: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	89,  // 85: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	40,  // 86: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	79,  // 87: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	54,  // 88: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	52,  // 89: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	53,  // 90: chronos.raftfsm.v1.Erase.unborn:type_name -> chronos.raftfsm.v1.ErasedUnborn
+	84,  // 91: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	90,  // 92: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	91,  // 93: chronos.raftfsm.v1.NoteRetention.set:type_name -> chronos.store.v1.Retention
+	91,  // 94: chronos.raftfsm.v1.NoteRetention.inherited:type_name -> chronos.store.v1.Retention
+	0,   // 95: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	78,  // 96: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	72,  // 97: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	74,  // 98: chronos.raftfsm.v1.Beat.disk:type_name -> chronos.raftfsm.v1.Disk
+	76,  // 99: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	72,  // 100: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	74,  // 101: chronos.raftfsm.v1.Heard.disk:type_name -> chronos.raftfsm.v1.Disk
+	102, // [102:102] is the sub-list for method output_type
+	102, // [102:102] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	102, // [102:102] is the sub-list for extension extendee
+	0,   // [0:102] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -7759,8 +7927,10 @@ func file_raftfsm_command_proto_init() {
 		(*Command_AddChildren)(nil),
 		(*Command_AdvanceChildren)(nil),
 		(*Command_OpenCall)(nil),
+		(*Command_PauseInAllJobs)(nil),
+		(*Command_AlignGroupPause)(nil),
 	}
-	file_raftfsm_command_proto_msgTypes[48].OneofWrappers = []any{
+	file_raftfsm_command_proto_msgTypes[50].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
@@ -7771,6 +7941,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_BareKey)(nil),
 		(*Erase_ChildList)(nil),
 		(*Erase_Unborn)(nil),
+		(*Erase_AllJobsPause)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -7778,7 +7949,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   74,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

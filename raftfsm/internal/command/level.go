@@ -19,7 +19,8 @@ import (
 //	7      value files, limits for payload memory, schedules of groups, longer leases for starved nodes
 //	8      shed history, due times that must still run, members with a full disk
 //	9      work that expires, an item's own limits, appended steps, compressed tables and entries
-//	10     items that are work, pauses that hold every attempt and keep what is owed, guards for the rows of outboxes, signals, children and batches
+//	10     items that are work, pauses that hold every attempt and keep what is owed, guards for the rows of outboxes, signals, children,
+//	       batches, and pauses of a group in all jobs
 //
 // Only the state machine knows the levels below Level9, because it replays old logs (replay_rules.go). A node raises
 // older data to Level9 when it opens. A call that needs a higher level raises it first (internal/commit).

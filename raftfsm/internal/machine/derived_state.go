@@ -30,6 +30,7 @@ type derived struct {
 	held              map[string]int              // executions that a pause holds, by job
 	successPins       map[ledgerKey]int           // unfinished executions that refer to a previous success
 	sweeps            map[string]*store.Sweep     // by job
+	allJobsPauses     int                         // how many groups are paused in all jobs
 	activeIndex
 	answers            answers
 	loading            *store.Loading // nil unless a restore is under way
@@ -48,6 +49,7 @@ type records interface {
 	Sweeps(fn func(job string, s *store.Sweep) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
 	GroupSweeps(fn func(store.GroupSweepID)) error
+	CountAllJobsPauses() (int, error)
 	Followers(fn func(job string, since uint64, f *store.Follower) (bool, error)) error
 	FollowNotices(from uint64, fn func(*store.FollowNotice) (bool, error)) error
 }
@@ -156,8 +158,13 @@ func (d *derived) addActive(job, exec string, a *store.Active) (more bool, _ err
 	return true, nil
 }
 
-// addOtherWork adds what follows from sweeps, queues and the rules of followers.
+// addOtherWork adds what follows from pauses in all jobs, sweeps, queues and the rules of followers.
 func (d *derived) addOtherWork(r records) error {
+	pauses, err := r.CountAllJobsPauses()
+	if err != nil {
+		return err
+	}
+	d.allJobsPauses += pauses
 	if err := r.GroupSweeps(func(id store.GroupSweepID) { d.groupSweeps[id] = true }); err != nil {
 		return err
 	}

@@ -148,6 +148,9 @@ func (e *entry) scheduleGroup(job *jobState, c *command.ScheduleGroup) (*command
 			return nil, err
 		}
 	}
+	if _, err := e.pauseOrInherit(job, c.Group); err != nil { // the planner reads only the job's own record
+		return nil, err
+	}
 	return &command.Result{Changed: true}, e.saveAndReleaseJob(job)
 }
 

@@ -187,7 +187,7 @@ func (e *entry) mayContend(job *jobState, g groupState, x *store.Execution, othe
 	if waits, err := e.waitsForEarlierInLine(g, x); waits || err != nil {
 		return false, err
 	}
-	if pause, err := e.groupPause(job, g.id.Name); pause != nil || err != nil {
+	if pause, err := e.pauseOrInherit(job, g.id.Name); pause != nil || err != nil {
 		return false, err
 	}
 	return e.passOrAwaitGroupRate(job, g, x)
@@ -428,7 +428,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if e.mayAllBeReplaced(id) { // no member may start, and a search would pass the deleted keys of all that the sweep has ended
 		return nil
 	}
-	if pause, err := e.groupPause(job, id.Name); pause != nil || err != nil { // likewise while its members are erased or canceled
+	if pause, err := e.pauseOrInherit(job, id.Name); pause != nil || err != nil { // likewise while its members are erased or canceled
 		return err
 	}
 	list := nextList(job, g)

@@ -41,9 +41,23 @@ func (s *scenario) groupCommand() *command.Command {
 	return cmd
 }
 
+func pauseInAllJobs(group string, ends bool) *command.Command {
+	return &command.Command{Body: &command.Command_PauseInAllJobs{PauseInAllJobs: &command.PauseInAllJobs{Group: group, Ends: ends}}}
+}
+
+func alignGroupPause(job, group string) *command.Command {
+	return &command.Command{Body: &command.Command_AlignGroupPause{AlignGroupPause: &command.AlignGroupPause{Job: job, Group: group}}}
+}
+
 // repairCommand is a plain trigger, or one of the commands with which a person repairs groups.
 func (s *scenario) repairCommand() *command.Command {
 	job, group := s.job(), []string{"x", "xy"}[s.pick(2)]
+	if s.level() >= command.Level10 && s.pick(4) == 0 {
+		if s.pick(2) == 0 {
+			return alignGroupPause(job, group)
+		}
+		return pauseInAllJobs(group, s.pick(3) > 0)
+	}
 	switch s.pick(8) {
 	case 0:
 		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: group}}}

@@ -210,7 +210,7 @@ func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	isRefusedRate := c.GetCheckRate() != nil && e.follows(restoreRefusesRates)
 	changesLoaded := command.AboutJob(c) || isRefusedRate ||
 		c.GetPruneExpired() != nil || c.GetShed() != nil || c.GetBeginErasure() != nil || c.GetClaimBackup() != nil || c.GetNoteRetention() != nil ||
-		c.GetAdvanceChildren() != nil
+		c.GetAdvanceChildren() != nil || c.GetPauseInAllJobs() != nil
 	if !changesLoaded {
 		return nil
 	}

@@ -356,6 +356,10 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: a["group"]}}}
 	case "resume-group":
 		return &command.Command{Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: job, Group: a["group"]}}}
+	case "pause-in-all", "resume-in-all":
+		return pauseInAllJobs(a["group"], verb == "resume-in-all")
+	case "align":
+		return alignGroupPause(job, a["group"])
 	case "delete":
 		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes", Retired: a["retired"] == "yes"}}}
 	case "pause":

@@ -5136,7 +5136,7 @@ func (x *Trace) GetState() string {
 }
 
 // GroupPause is the record grouppauses/{job}/{name}. It exists while the group is paused, on all nodes. From feature
-// level 6 on.
+// level 6 on. From level 10 on, allpauses/{name} is the pause of the group in all jobs.
 type GroupPause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // tells it from earlier pauses
@@ -5146,6 +5146,7 @@ type GroupPause struct {
 	Failures      uint64                 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"`   // executions whose repair ends the pause; 0 = only a request does
 	Failed        string                 `protobuf:"bytes,6,opt,name=failed,proto3" json:"failed,omitempty"`        // execution key of one of them
 	Requested     bool                   `protobuf:"varint,7,opt,name=requested,proto3" json:"requested,omitempty"` // by PauseGroup. From feature level 9 on
+	Inherited     bool                   `protobuf:"varint,8,opt,name=inherited,proto3" json:"inherited,omitempty"` // it is a copy of the pause in all jobs, and ends with that. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5225,6 +5226,13 @@ func (x *GroupPause) GetFailed() string {
 func (x *GroupPause) GetRequested() bool {
 	if x != nil {
 		return x.Requested
+	}
+	return false
+}
+
+func (x *GroupPause) GetInherited() bool {
+	if x != nil {
+		return x.Inherited
 	}
 	return false
 }
@@ -10564,7 +10572,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tsucceeded\x18\x03 \x01(\bR\tsucceeded\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
-	"\x05state\x18\x02 \x01(\tR\x05state\"\xb0\x01\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\"\xce\x01\n" +
 	"\n" +
 	"GroupPause\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
@@ -10573,7 +10581,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
 	"\x06failed\x18\x06 \x01(\tR\x06failed\x12\x1c\n" +
-	"\trequested\x18\a \x01(\bR\trequested\"\xac\x03\n" +
+	"\trequested\x18\a \x01(\bR\trequested\x12\x1c\n" +
+	"\tinherited\x18\b \x01(\bR\tinherited\"\xac\x03\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +

@@ -28,6 +28,12 @@ func (w Writer) NoteCommand(c *command.Command, res *command.Result) error {
 		return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_PAUSED, Actor: c.Actor, Note: c.Note, Group: b.PauseGroup.Group}, b.PauseGroup.Job)
 	case *command.Command_ResumeGroup:
 		return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_RESUMED, Actor: c.Actor, Group: b.ResumeGroup.Group}, b.ResumeGroup.Job)
+	case *command.Command_PauseInAllJobs:
+		n := &store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_PAUSED, Actor: c.Actor, Note: c.Note, Group: b.PauseInAllJobs.Group, Selection: store.InAllJobs}
+		if b.PauseInAllJobs.Ends {
+			n.Kind = store.NotableKind_NOTABLE_GROUP_RESUMED
+		}
+		return w.countInSeries(n, "")
 	case *command.Command_ScheduleGroup:
 		if c.Actor != "" {
 			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_SCHEDULED, Actor: c.Actor, Group: b.ScheduleGroup.Group}, b.ScheduleGroup.Job)

@@ -12,7 +12,7 @@ const (
 	minute = int64(60_000_000_000) // in nanoseconds; this package must not import time
 )
 
-// countInSeries counts one call in a recent series with the kind, actor, note and group of like. If there is no such
+// countInSeries counts one call in a recent series with the kind, actor, note, group and selection of like. If there is no such
 // series, like becomes its record.
 func (w Writer) countInSeries(like *store.Notable, job string) error {
 	if !w.CountsSingleCalls {
@@ -20,7 +20,7 @@ func (w Writer) countInSeries(like *store.Notable, job string) error {
 	}
 	n, err := w.findJoinable(like.Kind, func(n *store.Notable) bool {
 		isRecent := n.At-seriesGap <= w.Now && w.Now <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
-		return isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group
+		return isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group && n.Selection == like.Selection
 	})
 	if err != nil {
 		return err
