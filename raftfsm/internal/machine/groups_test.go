@@ -225,7 +225,7 @@ func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
 		return fmt.Errorf("its record is {%v}, and its executions say {%v}", g, want)
 	}
 	if pause, err := r.GroupPause(id.Job, id.Name); err != nil || pause != nil {
-		if g.Contender != "" {
+		if g.Contender != "" && !pause.GetInherited() {
 			return errors.New("it is paused, and has a contender")
 		}
 		return err
