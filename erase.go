@@ -397,20 +397,15 @@ func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent
 
 // removeGroupPauses removes the pauses of a group in all jobs, because they have its name.
 func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
-	var pauses []*raftfsm.Erase
-	from := ""
-	readPage := func(r *store.Reader) (paused []string, more bool, err error) {
-		jobs, err := jobsWithGroupPauses(r, from)
-		for i := 0; i < len(jobs) && err == nil; i++ {
-			var pause *store.GroupPause
-			if pause, err = r.GroupPause(jobs[i], group); pause != nil {
-				paused = append(paused, jobs[i])
-			}
-			from = jobs[i] + "\x00"
-		}
-		return paused, len(jobs) > 0, err
+	inAll, err := moduleCalls{e.s}.AllJobsPause(group)
+	if inAll != nil { // first, or the jobs would keep their copies
+		err = e.commitAll(ctx, []*raftfsm.Erase{{What: &raftfsm.Erase_AllJobsPause{AllJobsPause: group}}})
 	}
-	for job, err := range ledger.Pages(ctx, e.s.source(), readPage) {
+	if err != nil {
+		return err
+	}
+	var pauses []*raftfsm.Erase
+	for job, err := range ledger.JobsPausing(ctx, e.s.source(), group) {
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,8 @@ func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) err
 }
 
 // ResumeGroup lets a paused group continue, in its order. If a failure has paused the group, the failed
-// execution stays failed; use Redrive to run it first. Resuming a group that is not paused changes nothing.
+// execution stays failed; use Redrive to run it first. Resuming a group that is not paused changes nothing. A
+// pause in all jobs ([PausedGroup.InAllJobs]) goes on.
 //
 // The log names the newest record of the due times that the pause has skipped. A Query with Group and NeverRan lists all
 // such records, and Redrive runs one by its ID.
@@ -118,6 +119,9 @@ type PausedGroup struct {
 	// Failed is the ID of an execution whose failure has paused the group (Job.PauseGroupOnFailure). It is empty
 	// after PauseGroup.
 	Failed string
+	// InAllJobs reports that somebody has paused the group in all jobs, with the dashboard or the command. Only they
+	// can end that pause; ResumeGroup leaves it.
+	InAllJobs bool
 }
 
 // PausedGroups lists the paused groups of a job, sorted by name.
@@ -151,7 +155,7 @@ func (m moduleCalls) PausedGroups(ctx context.Context, job, first string) iter.S
 }
 
 func pausedGroupFrom(job, name string, p *store.GroupPause) PausedGroup {
-	out := PausedGroup{Group: name, PausedAt: timeFrom(p.At), PausedBy: p.Actor, PauseNote: p.Note}
+	out := PausedGroup{Group: name, PausedAt: timeFrom(p.At), PausedBy: p.Actor, PauseNote: p.Note, InAllJobs: p.Inherited}
 	if p.Failed != "" {
 		out.Failed = store.JoinID(job, p.Failed)
 	}

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/chronos-go/chronos"
@@ -9,10 +10,13 @@ import (
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
+var paramHistory = param{name: "history", kind: "boolean", doc: "true: also the jobs in which it has only ended executions, even deleted jobs"}
+
 // listGroupJobs answers with what a group has in each job that the caller may read.
 func listGroupJobs(c *call) error {
-	limit, err := c.pageSize()
-	if err != nil {
+	limit, limitErr := c.pageSize()
+	withHistory, historyErr := c.isTrue("history")
+	if err := cmp.Or(limitErr, historyErr); err != nil {
 		return err
 	}
 	group := c.param("group")
@@ -24,12 +28,17 @@ func listGroupJobs(c *call) error {
 	}
 	only := c.param(paramJob.name)
 	isWanted := func(job string) bool { return (only == "" || job == only) && c.canRead(job) }
-	q := ledger.GroupJobs{Group: group, After: c.param("cursor"), Limit: limit + 1, Wanted: isWanted}
+	q := ledger.GroupJobs{Group: group, After: c.param("cursor"), Limit: limit + 1, Wanted: isWanted, WithHistory: withHistory}
 	jobs, err := q.List(c.ctx, bridge.Of(c.sched()).Source)
 	if err != nil {
 		return err
 	}
 	out := apijson.GroupJobs{Items: []apijson.GroupInJob{}, JobsHidden: only == "" && !c.canRead(AllJobs)}
+	out.CanPause = c.ask(Access{Action: ActionPause, Job: AllJobs, Probe: true}) == nil
+	out.CanResume = c.ask(Access{Action: ActionResume, Job: AllJobs, Probe: true}) == nil
+	if out.PauseInAllJobs, err = c.pauseInAllJobsOf(group); err != nil {
+		return err
+	}
 	size := 0
 	for i, work := range jobs {
 		if i == limit || size >= pageBytes {

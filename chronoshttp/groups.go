@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"github.com/chronos-go/chronos"
@@ -16,9 +17,13 @@ func pauseGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	// A pause without an actor counts as the program's own, so no finding would report it if it is forgotten.
-	ctx := chronos.WithActor(c.ctx, cmp.Or(c.actor, "anonymous"))
-	return c.sendJobAfter(c.sched().PauseGroup(ctx, c.id, body.Group, body.Note))
+	return c.sendJobAfter(c.sched().PauseGroup(c.asPerson(), c.id, body.Group, body.Note))
+}
+
+// asPerson returns a context that has an actor. The pause of a group without one counts as the program's own, so no
+// finding would report it if it is forgotten.
+func (c *call) asPerson() context.Context {
+	return chronos.WithActor(c.ctx, cmp.Or(c.actor, "anonymous"))
 }
 
 func cancelGroup(c *call) error {
@@ -92,7 +97,7 @@ func listPausedGroups(c *call) error {
 }
 
 func (c *call) showPausedGroup(g chronos.PausedGroup) (apijson.PausedGroup, error) {
-	out := apijson.PausedGroup{Group: g.Group, PausedAt: g.PausedAt, PausedBy: g.PausedBy, PauseNote: g.PauseNote, Failed: g.Failed}
+	out := apijson.PausedGroup{Group: g.Group, PausedAt: g.PausedAt, PausedBy: g.PausedBy, PauseNote: g.PauseNote, Failed: g.Failed, InAllJobs: g.InAllJobs}
 	if g.Failed == "" {
 		return out, nil
 	}

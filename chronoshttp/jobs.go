@@ -180,16 +180,22 @@ func (c *call) sendJobWith(j chronos.Job, skipped *apijson.Skipped) error {
 	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
+	shown, err := c.showWholeJob(j, skipped)
+	if err != nil {
+		return err
+	}
+	return c.send(shown)
+}
+
+// showWholeJob adds what only the answers about single jobs have. skipped may be nil.
+func (c *call) showWholeJob(j chronos.Job, skipped *apijson.Skipped) (apijson.Job, error) {
 	unrepaired, err := c.sched().UnrepairedFailures(c.ctx, j.ID)
 	if err != nil {
-		return err
+		return apijson.Job{}, err
 	}
 	shown, err := c.showJobWithError(j, unrepaired[j.ID])
-	if err != nil {
-		return err
-	}
 	shown.Skipped = skipped
-	return c.send(shown)
+	return shown, err
 }
 
 // putJob adds or replaces the job that a request describes, if the stored one is at the version that the headers

@@ -54,7 +54,7 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 	if pausedAt.IsZero() {
 		return getJob(c)
 	}
-	skipped, err := c.skippedSince(group, pausedAt)
+	skipped, err := c.skippedSince(c.id, group, pausedAt)
 	if err != nil {
 		return err
 	}
@@ -66,9 +66,9 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 }
 
 // skippedSince returns what a pause that has just ended has skipped, nil if there is nothing to run.
-func (c *call) skippedSince(group string, pausedAt time.Time) (*apijson.Skipped, error) {
+func (c *call) skippedSince(job, group string, pausedAt time.Time) (*apijson.Skipped, error) {
 	out := &apijson.Skipped{From: pausedAt, To: time.Now().UTC()}
-	q := chronos.Query{Job: c.id, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: out.To}
+	q := chronos.Query{Job: job, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: out.To}
 	// Each search below may read the job's whole history, and a short pause has mostly skipped nothing.
 	if found, err := c.hasExecution(q); !found {
 		return nil, err

@@ -57,7 +57,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, allJobsPauseRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -158,7 +158,7 @@ var groupRoutes = []route{
 	{
 		method: "GET", path: base + "/groups:jobs", action: ActionRead, name: "listGroupJobs", status: http.StatusOK, result: apijson.GroupJobs{}, run: listGroupJobs,
 		doc:   "List the jobs in which one group has a schedule, a pause, unfinished executions or failures: what :end-group would end in each. Each page reads all those executions",
-		query: []param{{name: "group", kind: "string", doc: "its name; required"}, paramJob, paramPayloads, paramLimit, paramCursor, paramSync},
+		query: []param{{name: "group", kind: "string", doc: "its name; required"}, paramHistory, paramJob, paramPayloads, paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:paused-groups", action: ActionRead, name: "listPausedGroups", doc: "List a job's paused groups, by name, and the failures that have paused them",

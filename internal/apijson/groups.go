@@ -23,6 +23,22 @@ type GroupJobs struct {
 	Items      []GroupInJob `json:"items" doc:"by job"`
 	NextCursor string       `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 	JobsHidden bool         `json:"jobs_hidden,omitempty" doc:"the caller may not read all jobs, so others may have the group, too"`
+
+	PauseInAllJobs *PausedGroup `json:"pause_in_all_jobs,omitempty" doc:"the pause that groups:pause has begun"`
+	CanPause       bool         `json:"can_pause,omitempty" doc:"the caller may call groups:pause"`
+	CanResume      bool         `json:"can_resume,omitempty" doc:"the caller may call groups:resume"`
+}
+
+// PausedInAllJobs is the answer to a request to pause a group in all jobs.
+type PausedInAllJobs struct {
+	WasPaused bool         `json:"was_paused" doc:"it was paused in all jobs before, and that pause keeps its actor and note"`
+	Pause     *PausedGroup `json:"pause,omitempty" doc:"absent if somebody has just ended it"`
+}
+
+// ResumedInAllJobs is the answer to a request to end the pause of a group in all jobs.
+type ResumedInAllJobs struct {
+	WasPaused bool  `json:"was_paused" doc:"false: it had no pause in all jobs, and nothing has changed"`
+	Skipped   []Job `json:"skipped" doc:"the jobs in which the pause has skipped due times of the group, each with its field skipped"`
 }
 
 // WaitingGroup is a group in which executions wait.
@@ -61,6 +77,7 @@ type PausedGroup struct {
 	PauseNote string     `json:"pause_note,omitempty" doc:"and why"`
 	Failed    string     `json:"failed,omitempty" doc:"the ID of the execution whose failure has paused it, or of the first of several; absent: somebody has paused it"`
 	Failure   *Execution `json:"failure,omitempty" doc:"that execution, while it is kept and not repaired"`
+	InAllJobs bool       `json:"in_all_jobs,omitempty" doc:"this is its pause in all jobs, which only groups:resume ends"`
 }
 
 // PausedGroups is a page of paused groups.

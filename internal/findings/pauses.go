@@ -79,6 +79,7 @@ type groupPauses struct {
 	began map[string]int64 // by group
 	// These describe the newest that seems forgotten.
 	group, how string
+	inAllJobs  bool
 }
 
 // passOwnPause reports whether the pause of a group needs no read: the program has asked for it, and it explains no backlog.
@@ -87,7 +88,8 @@ func (l *look) passOwnPause(job string, p *store.GroupPause) bool {
 	return j == nil || (!store.IsEnding(p) && store.IsByProgram(p) && (j.kind.isExplained || j.unfinished() == 0))
 }
 
-func (l *look) noteGroupPause(j *job, group string, pausedAt, heldSince int64) {
+func (l *look) noteGroupPause(j *job, group string, pause *store.GroupPause, heldSince int64) {
+	pausedAt := pause.At
 	all := &j.groupPauses
 	if all.began == nil {
 		all.began = map[string]int64{}
@@ -96,6 +98,7 @@ func (l *look) noteGroupPause(j *job, group string, pausedAt, heldSince int64) {
 	if how := l.howForgotten(pausedAt, heldSince); how != "" && pausedAt >= all.began[all.group] {
 		all.group = group
 		all.how = how
+		all.inAllJobs = pause.Inherited
 		l.noteLead(j.id, "")
 	}
 }
@@ -117,6 +120,9 @@ func (l *look) checkGroupPauses(j *job) {
 		f.Subject.Group = ""
 		f.Text = sentence("%s of job %s have been paused, the last %s", atLeast(l.isCut, plural(len(counted), "group")), j.id, all.how)
 		f.Repair = "chronos resume " + j.id + " --groups-before " + timeOf(newest).Format(time.RFC3339Nano)
+	}
+	if all.inAllJobs { // no other command ends that pause; the next finding is about the older ones
+		f.Repair = "chronos resume --all-jobs --group " + ShellWord(all.group)
 	}
 	if j.state.GroupSchedules > 0 { // a resume would bill the rest of a holiday
 		f.Repair = "unless a customer is on holiday: " + f.Repair
@@ -144,7 +150,7 @@ func (l *look) checkGroupPause(id store.GroupID) {
 		return
 	}
 	if pause.Failures == 0 {
-		l.noteGroupPause(j, id.Name, pause.At, l.lineSince(id, g))
+		l.noteGroupPause(j, id.Name, pause, l.lineSince(id, g))
 		return
 	}
 	f := &Finding{

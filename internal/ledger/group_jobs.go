@@ -22,6 +22,8 @@ type GroupJobs struct {
 	After  string // the ID of the job after which the list begins
 	Limit  int    // how many jobs it has at most; its memory depends only on this
 	Wanted func(job string) bool
+	// WithHistory adds the jobs in which the group has any execution, even if they do not exist.
+	WithHistory bool
 }
 
 // List returns the jobs that exist or MayComeBack, by their IDs. It reads each execution that it counts, and those of the other jobs.
@@ -40,11 +42,10 @@ func (q GroupJobs) List(ctx context.Context, s Source) ([]GroupWork, error) {
 	found.takesRemoved = true // in such a job, only executions can be ended
 	found.listed = Memo{}
 	// One list for all statuses, because an execution that moves between two lists would be in neither.
-	open := AnyStatus()
-	open.Final = slices.DeleteFunc(open.Final, NeedsNoDismissal)
-	executions := Query{
-		Group: q.Group, Statuses: open, Narrowing: Narrowing{Dismissed: new(bool)},
-		Due: store.Always, Ended: store.Always, WithoutReasons: true,
+	executions := executionsOf(q.Group)
+	if !q.WithHistory {
+		executions.Statuses.Final = slices.DeleteFunc(executions.Statuses.Final, NeedsNoDismissal)
+		executions.Narrowing.Dismissed = new(bool)
 	}
 	for row, err := range Executions(ctx, s, executions) {
 		var work *GroupWork
@@ -61,6 +62,30 @@ func (q GroupJobs) List(ctx context.Context, s Source) ([]GroupWork, error) {
 	return found.first(), nil
 }
 
+func executionsOf(group string) Query {
+	return Query{Group: group, Statuses: AnyStatus(), Due: store.Always, Ended: store.Always, WithoutReasons: true}
+}
+
+// JobsWithWorkOf returns the jobs in which a group has a schedule or unfinished executions, by their IDs.
+func JobsWithWorkOf(ctx context.Context, s Source, group string) ([]string, error) {
+	jobs := map[string]bool{}
+	for job, err := range JobsScheduling(ctx, s, group) {
+		if err != nil {
+			return nil, err
+		}
+		jobs[job] = true
+	}
+	unfinished := executionsOf(group)
+	unfinished.Statuses.Final = nil
+	for row, err := range Executions(ctx, s, unfinished) {
+		if err != nil {
+			return nil, err
+		}
+		jobs[row.Job] = true
+	}
+	return slices.Sorted(maps.Keys(jobs)), nil
+}
+
 // NeedsNoDismissal reports whether a final status is neither a failure nor that of work that never ran.
 func NeedsNoDismissal(final store.Status) bool {
 	return final == store.Status_STATUS_SUCCEEDED || final == store.Status_STATUS_CANCELED || final == store.Status_STATUS_TERMINATED
@@ -70,6 +95,7 @@ func (w *GroupWork) count(row Row) {
 	switch phase := PhaseOf(row.Record, row.ReadAt); {
 	case phase != "":
 		w.Unfinished[phase]++
+	case row.Record.Dismissed || NeedsNoDismissal(row.Record.Status):
 	case HasFailed(row.Record):
 		w.Failed++
 	default:
@@ -112,7 +138,7 @@ func (f *firstJobs) isListed(job string) (exists bool, err error) {
 		}
 		return err
 	})
-	return exists && f.Wanted(job), err
+	return (exists || (f.takesRemoved && f.WithHistory)) && f.Wanted(job), err
 }
 
 // MayComeBack reports whether a job that does not exist has removed itself, so that a redrive would bring it back.
