@@ -287,8 +287,9 @@ type listGaps struct {
 	JobsHidden     bool `json:"jobs_hidden"`
 
 	// These are of the last page.
-	PrunedUpTo    time.Time `json:"pruned_up_to"`
-	PrunedUnknown bool      `json:"pruned_unknown"`
+	PauseInAllJobs *apijson.PausedGroup `json:"pause_in_all_jobs"`
+	PrunedUpTo     time.Time            `json:"pruned_up_to"`
+	PrunedUnknown  bool                 `json:"pruned_unknown"`
 }
 
 // listWithGaps is list, and notes in *gaps what any of the pages lacks.
@@ -312,7 +313,7 @@ func (a *api) listWithGaps(ctx context.Context, path string, query url.Values, l
 			}
 			gaps.PayloadsHidden = gaps.PayloadsHidden || page.PayloadsHidden
 			gaps.JobsHidden = gaps.JobsHidden || page.JobsHidden
-			gaps.PrunedUpTo, gaps.PrunedUnknown = page.PrunedUpTo, page.PrunedUnknown
+			gaps.PauseInAllJobs, gaps.PrunedUpTo, gaps.PrunedUnknown = page.PauseInAllJobs, page.PrunedUpTo, page.PrunedUnknown
 			for _, item := range page.Items {
 				yielded++
 				if !yield(item, nil) {

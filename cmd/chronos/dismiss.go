@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/url"
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // dismissCommand notes that failures need no repair.
@@ -21,7 +24,8 @@ selects what "chronos redrive" would run.
 
 A dismissed run needs no attention, and raises no alert. It stays in "chronos
 runs". "chronos redrive" runs it only by its ID, or with --dismissed. A pause
-that it has caused stays. "chronos changes" says who has dismissed it.`,
+that it has caused stays, and the command says how to end that.
+"chronos changes" says who has dismissed it.`,
 		Example: `  chronos dismiss mail --all --error-part "no such mailbox" --dry-run
   chronos dismiss payout --all --note "paid by hand"
   chronos dismiss login-codes --all --expired
@@ -44,7 +48,11 @@ func (c *command) dismissOne(ctx context.Context, a *api, id string) error {
 	if c.json {
 		return c.printJSON(whole)
 	}
-	return c.say("%s is dismissed", id)
+	var x run
+	if err := cmp.Or(json.Unmarshal(whole, &x), c.say("%s is dismissed", id)); err != nil || x.Group == "" {
+		return err
+	}
+	return c.offerToResume(ctx, a, x.Job, x.Group)
 }
 
 func (c *command) dismissAll(ctx context.Context, a *api, f *bulk, query url.Values) error {
@@ -86,5 +94,34 @@ func (c *command) dismissAll(ctx context.Context, a *api, f *bulk, query url.Val
 	case result.Changed == 0:
 		return c.say("%s", f.emptyText("no run to dismiss"))
 	}
-	return c.say("%s dismissed.", runsAre(result.Changed))
+	if err := c.say("%s dismissed.", runsAre(result.Changed)); err != nil {
+		return err
+	}
+	return c.offerToResume(ctx, a, query.Get("job"), query.Get("group"))
+}
+
+// offerToResume names the groups that a dismissed failure has paused. An empty job or group stands for all.
+func (c *command) offerToResume(ctx context.Context, a *api, jobID, group string) error {
+	var commands []string
+	addOf := func(j job) error {
+		query := url.Values{}
+		if group != "" {
+			query.Set("group", group)
+		}
+		return eachItem(a.list(ctx, jobPath(j.ID, ":paused-groups"), query, 0, nil), func(g apijson.PausedGroup) error {
+			if g.Failure != nil && g.Failure.Dismissed {
+				commands = append(commands, groupCommand("resume", j.ID, g.Group))
+			}
+			return nil
+		})
+	}
+	if jobID != "" {
+		_ = addOf(job{ID: jobID}) // the dismissal is done, and the job may be gone
+	} else {
+		_ = eachItem(a.list(ctx, "/jobs", url.Values{"paused_groups": {"true"}}, 0, nil), addOf)
+	}
+	if len(commands) == 0 {
+		return nil
+	}
+	return c.printAdviceBelow("A dismissed failure still pauses "+plural(len(commands), "group")+". To go on without the failed work:", commands)
 }

@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/apijson"
 )
 
 // endAllResult is what "chronos end-group" writes as JSON with --all-jobs or --dry-run. Its Jobs are from before the change.
@@ -17,6 +20,8 @@ type endAllResult struct {
 	Ended    []string     `json:"ended"`
 	NotEnded []endFailure `json:"not_ended"`
 	Left     []groupInJob `json:"left"` // what the group has afterwards; null if that was not read
+
+	job string // the only one in which it ends; "" for all
 }
 
 // endFailure says why a group was not ended in a job.
@@ -31,7 +36,7 @@ func (a *api) planEnd(ctx context.Context, job, group string) (endAllResult, err
 	if err == nil && job != "" && len(found.Jobs) == 0 {
 		err = a.get(ctx, jobPath(job, ""), nil) // a wrong ID is reported as such
 	}
-	return endAllResult{groupJobs: found, Ended: []string{}, NotEnded: []endFailure{}}, err
+	return endAllResult{groupJobs: found, Ended: []string{}, NotEnded: []endFailure{}, job: job}, err
 }
 
 // printPlan lists what will end. opening begins its first sentence.
@@ -40,6 +45,11 @@ func (c *command) printPlan(plan endAllResult, opening string) error {
 		return nil
 	}
 	group := strconv.Quote(plan.Group)
+	if plan.PauseInAllJobs != nil && plan.job == "" {
+		if err := c.say("%s %s is paused in all jobs. That pause ends last.", opening, group); err != nil || len(plan.Jobs) == 0 {
+			return err
+		}
+	}
 	if len(plan.Jobs) == 0 {
 		return c.say("%s %s has nothing to end.", opening, group)
 	}
@@ -92,6 +102,11 @@ func (c *command) endGroupInAllJobs(ctx context.Context, a *api, group string) e
 			result.NotEnded = append(result.NotEnded, endFailure{g.Job, strings.TrimPrefix(a.fromShared(err).Error(), "chronos: ")})
 		} else {
 			result.Ended = append(result.Ended, g.Job)
+		}
+	}
+	if result.PauseInAllJobs != nil && len(result.NotEnded) == 0 { // otherwise it still holds what is left
+		if err := a.call(ctx, http.MethodPost, "/groups:resume", apijson.Group{Group: group}, nil); err != nil {
+			result.NotEnded = append(result.NotEnded, endFailure{"*", "the pause in all jobs goes on: " + err.Error()})
 		}
 	}
 	after, readErr := a.readGroupJobs(ctx, "", group, true)

@@ -15,13 +15,13 @@ import (
 	"github.com/chronos-go/chronos/internal/findings"
 )
 
-// needsJobOrAllJobs takes a job, or the flag --all-jobs with --group. A missing job alone never means all jobs, because
-// it may be a variable that nobody has set.
-func needsJobOrAllJobs(allJobs *bool) cobra.PositionalArgs {
+// needsJobOrAllJobs takes the arguments that jobs accepts, or the flag --all-jobs with --group. A missing job alone never
+// means all jobs, because it may be a variable that nobody has set.
+func needsJobOrAllJobs(allJobs *bool, jobs cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case !*allJobs:
-			return needs("the ID of a job")(cmd, args)
+			return jobs(cmd, args)
 		case len(args) > 0:
 			return usageError("give a job or --all-jobs, not both")
 		case !cmd.Flags().Changed("group"):
@@ -47,6 +47,8 @@ type groupJobs struct {
 	Jobs       []groupInJob `json:"jobs"`
 	JobsHidden bool         `json:"jobs_hidden"`   // other jobs may have the group, too
 	IsUnknown  bool         `json:"unknown_group"` // not even the history has it, so the name may be mistyped
+
+	PauseInAllJobs *apijson.PausedGroup `json:"pause_in_all_jobs,omitempty"`
 }
 
 // readGroupJobs reads all pages, for all jobs if job is empty. With sync, the answer has each write that was acknowledged
@@ -69,6 +71,7 @@ func (a *api) readGroupJobs(ctx context.Context, job, group string, sync bool) (
 		out.Jobs = append(out.Jobs, g)
 	}
 	out.JobsHidden = gaps.JobsHidden
+	out.PauseInAllJobs = gaps.PauseInAllJobs
 	if len(out.Jobs) > 0 {
 		return out, nil
 	}
@@ -119,7 +122,7 @@ func (g groupInJob) phasesText() string {
 }
 
 func (c *command) describePause(p apijson.PausedGroup) string {
-	text := "paused since " + c.formatTime(p.PausedAt)
+	text := pausedWords(p) + " since " + c.formatTime(p.PausedAt)
 	if p.Failed != "" {
 		return text + ", because a run has failed"
 	}
@@ -143,7 +146,7 @@ func (c *command) printInJob(g groupInJob, further ...string) error {
 // warnOfGroupGaps says if an answer about a group may lack jobs, or if the group's name may be mistyped.
 func (c *command) warnOfGroupGaps(ctx context.Context, a *api, found groupJobs) {
 	if found.IsUnknown {
-		c.warn("Warning: group %s has no schedule, pause or run. Check the name.", strconv.Quote(found.Group))
+		c.warn("Warning: group %s has no schedule, pause or run in any job. Check the name.", strconv.Quote(found.Group))
 		c.suggestGroups(ctx, a, found.Group)
 	}
 	if found.JobsHidden {
@@ -179,6 +182,11 @@ func (c *command) explainGroupInAllJobs(ctx context.Context, a *api, group strin
 }
 
 func (c *command) printGroupJobs(ctx context.Context, a *api, found groupJobs) error {
+	if p := found.PauseInAllJobs; p != nil {
+		if err := c.printAdviceBelow(c.sentenceOfPause(*p), []string{resumeInAllJobsCommand(found.Group)}); err != nil {
+			return err
+		}
+	}
 	for _, g := range found.Jobs {
 		var causes []string
 		if g.Failed > 0 {
@@ -192,7 +200,7 @@ func (c *command) printGroupJobs(ctx context.Context, a *api, found groupJobs) e
 			return err
 		}
 	}
-	if len(found.Jobs) > 0 || found.IsUnknown {
+	if len(found.Jobs) > 0 || found.IsUnknown || found.PauseInAllJobs != nil {
 		return nil
 	}
 	text := fmt.Sprintf("Group %q has no schedule, pause, unfinished run or open failure. For its history:", found.Group)

@@ -16,25 +16,30 @@ import (
 // pauseCommand stops the schedules of jobs.
 func (c *command) pauseCommand() *cobra.Command {
 	var until, note, group string
-	var holdAll bool
+	var holdAll, allJobs bool
 	cmd := &cobra.Command{
-		Use: "pause JOB...", Short: "Stop the schedule of a job, or one of its groups",
+		Use: "pause JOB... | --all-jobs --group GROUP", Short: "Stop the schedule of a job, or one group",
 		Long: `Stop the schedule of a job until somebody resumes it. Its items and retries
 wait, and running attempts finish. To let you try a repair, a trigger without a
 payload, a backfill and a single redrive may still start, for one attempt.
 
 With --group, only that group stops, with its schedule, retries and later items.
-That excludes --until and --hold-all.
+That excludes --until and --hold-all. With --all-jobs, it stops in every job,
+also in those in which it has no work yet, and in jobs that are added later.
 
 The due times of MisfireAll and of fixed dates run when the job's pause ends.
 The pause of a group skips them. --until shortens no pause of somebody else.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
-  chronos pause bookings --group account/17 --note "disputed"`,
-		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
+  chronos pause bookings --group account/17 --note "disputed"
+  chronos pause --all-jobs --group account/17 --note "fraud check"`,
+		Args: needsJobOrAllJobs(&allJobs, needsSome("the ID of a job")), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "until"), notBoth(cmd, "group", "hold-all")); err != nil {
 				return err
+			}
+			if allJobs {
+				return c.pauseInAllJobs(cmd.Context(), group, note)
 			}
 			if group != "" {
 				return c.changeGroup(cmd.Context(), args, group, ":pause-group", apijson.PauseGroup{Group: group, Note: note}, "is paused")
@@ -50,6 +55,7 @@ The pause of a group skips them. --until shortens no pause of somebody else.`,
 	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "also hold runs by hand, backfills and single redrives")
 	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
 	cmd.Flags().StringVar(&group, "group", "", "pause only this `GROUP`, even if it has no runs yet")
+	cmd.Flags().BoolVar(&allJobs, "all-jobs", false, "with --group, in place of a job: pause it in every job")
 	c.addRaiseLevel(cmd)
 	return cmd
 }

@@ -75,6 +75,9 @@ func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*t
 	t := c.table([]string{"WHY", "BY", "GROUP"}, "GROUP", "SINCE", "BY", "WHY")
 	return t, eachItem(items, func(g apijson.PausedGroup) error {
 		why := cell{text: g.PauseNote}
+		if g.InAllJobs {
+			why.text = strings.TrimSuffix("in all jobs: "+g.PauseNote, ": ")
+		}
 		if x := (*run)(g.Failure); x != nil {
 			why = cell{strings.TrimSuffix(string(x.Status)+": "+firstLine(x.Error), ": "), yellow}
 		}
@@ -122,9 +125,12 @@ func (c *command) changeGroup(ctx context.Context, ids []string, group, action s
 			return err
 		}
 		c.warnOfMistypedGroup(ctx, a, j, group, "so this affects only its triggers")
+		inAllJobs := a.pauseThatOutlasts(ctx, action, id, group)
 		switch {
 		case c.json:
 			err = c.printJSON(whole)
+		case inAllJobs != nil:
+			err = c.printAdviceBelow(c.sentenceOfPause(*inAllJobs)+" So it still waits in "+id+".", []string{resumeInAllJobsCommand(group)})
 		case j.State.Paused:
 			err = c.say("group %s of %s %s; %s", strconv.Quote(group), id, result, pauseText(c, j))
 		default:
@@ -171,8 +177,8 @@ func (e *explanation) aboutPausedGroup(ctx context.Context, a *api, g apijson.Pa
 		}
 		return text
 	}
-	text := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt))
-	resume := advice(groupCommand("resume", e.job.ID, g.Group))
+	text := fmt.Sprintf("Group %q is %s since %s", g.Group, pausedWords(g), e.command.formatTime(g.PausedAt))
+	resume := advice(resumeGroupCommand(e.job.ID, g))
 	x := (*run)(g.Failure)
 	isUnwanted, err := a.isUnwanted(ctx, x)
 	goOn := "Or let the group go on without the failed work."

@@ -18,16 +18,17 @@ import (
 
 // resumeCommand lets the schedules of jobs go on.
 func (c *command) resumeCommand() *cobra.Command {
-	var all bool
+	var all, allJobs bool
 	var note, group, before string
 	cmd := &cobra.Command{
-		Use: "resume JOB... | --all", Short: "Let a paused job or group go on",
-		Long: "Let the schedule of a paused job go on. What the pause has held starts, also the\ndue times of MisfireAll and of fixed dates. Other due times of the pause do not\nrun, but it prints the command that runs them.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.\n\n--groups-before leaves the groups that the program has paused, and those that\nwait for the repair of a failure.",
+		Use: "resume JOB... | --all | --all-jobs --group GROUP", Short: "Let a paused job or group go on",
+		Long: "Let the schedule of a paused job go on. What the pause has held starts, also the\ndue times of MisfireAll and of fixed dates. Other due times of the pause do not\nrun, but it prints the command that runs them.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.\n\n--all-jobs ends the group's pause in all jobs, and names its pauses in single\njobs, which stay.\n\n--groups-before leaves the groups that the program has paused, those that wait\nfor the repair of a failure, and those that are paused in all jobs.",
 		Example: `  chronos resume nightly-report
   chronos resume bookings --group account/17
+  chronos resume --all-jobs --group account/17
   chronos resume --all --note "the database moves"
   ` + resumeHeld,
-		ValidArgsFunction: c.completeJobs,
+		Args: needsJobOrAllJobs(&allJobs, cobra.ArbitraryArgs), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all"), refuseEmptyFilters(cmd, args, "note", "groups-before")); err != nil {
 				return err
@@ -42,6 +43,8 @@ func (c *command) resumeCommand() *cobra.Command {
 				return usageError("--all takes no job")
 			case all:
 				return c.resumeAll(cmd.Context(), note)
+			case allJobs:
+				return c.resumeInAllJobs(cmd.Context(), group)
 			}
 			if err := needsSome("the ID of a job")(cmd, args); err != nil {
 				return err
@@ -58,6 +61,7 @@ func (c *command) resumeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "resume every paused job")
 	cmd.Flags().StringVar(&note, "note", "", "only jobs whose pause has this `TEXT` in its note")
 	cmd.Flags().StringVar(&group, "group", "", "resume only this `GROUP` of the job")
+	cmd.Flags().BoolVar(&allJobs, "all-jobs", false, "with --group, in place of a job: end its pause in all jobs")
 	cmd.Flags().StringVar(&before, "groups-before", "", "resume the groups that somebody had paused by this `TIME`")
 	return cmd
 }
@@ -92,7 +96,7 @@ func (c *command) resumeGroups(ctx context.Context, ids []string, before string)
 	var done resumedMany
 	for _, id := range ids {
 		err = eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{"sync": {"true"}}, 0, nil), func(g apijson.PausedGroup) error {
-			if !isByPerson(g) || g.PausedAt.After(limit) {
+			if !isByPerson(g) || g.InAllJobs || g.PausedAt.After(limit) {
 				return nil
 			}
 			var j job

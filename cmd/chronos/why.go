@@ -21,7 +21,7 @@ use "chronos runs --verbose".`,
   chronos why digest --group customer/4711
   chronos why --all-jobs --group customer/4711
   chronos why nightly-report --dir /var/lib/billing/chronos`,
-		Args: needsJobOrAllJobs(&allJobs), ValidArgsFunction: c.completeJobs,
+		Args: needsJobOrAllJobs(&allJobs, needs("the ID of a job")), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkGroupFlag(cmd, group, nil); err != nil {
 				return err

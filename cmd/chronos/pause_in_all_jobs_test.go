@@ -1,0 +1,82 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/chronoshttp"
+)
+
+const (
+	pauseAnn  = "pause --all-jobs --group c/ann"
+	resumeAnn = "resume --all-jobs --group c/ann"
+)
+
+func TestPauseAndResumeInAllJobs(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		s.says(exitDone, pauseAnn+" --note fraud", "is paused in all jobs", "!Warning")
+		s.says(exitDone, pauseAnn+" --note again", "Nothing has changed", "by eve: fraud")
+		x := s.r.MustTrigger("idle", chronos.TriggerRequest{Group: "c/ann"})
+		s.says(exitDone, "resume idle --group c/ann", "still waits in idle", "chronos "+resumeAnn, "!is not paused")
+		s.says(exitDone, "resume idle --groups-before 0s", "0 groups are resumed")
+		s.says(exitDone, "paused-groups idle", "in all jobs: fraud")
+		s.says(exitDone, "why idle --group c/ann", "paused in all jobs", "chronos "+resumeAnn)
+		s.says(exitDone, "why --all-jobs --group c/ann", `"c/ann" is paused in all jobs since`, "chronos "+resumeAnn)
+		time.Sleep(time.Hour)
+		if x = s.r.MustExecution(x.ID); x.Waiting != chronos.WaitingPaused {
+			t.Fatalf("the new item is %s, and waits for %q", x.Status, x.Waiting)
+		}
+		s.says(exitDone, "changes", "paused a group group: c/ann selected: all jobs")
+
+		s.says(exitDone, resumeAnn, "has ended", "In report, it stays paused since", "on holiday", "!In idle")
+		s.says(exitDone, resumeAnn, "has no pause in all jobs", "In report")
+		time.Sleep(time.Minute)
+		if x = s.r.MustExecution(x.ID); x.Attempt == 0 {
+			t.Errorf("the new item still waits for %q", x.Waiting)
+		}
+	})
+}
+
+func TestForgottenPauseInAllJobs(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		_, err := s.r.Schedule(s.r.Ctx, "bill", "c/ann", chronos.Cron("@daily"), nil)
+		s.r.Must(err)
+		s.says(exitDone, pauseAnn)
+		time.Sleep(25 * time.Hour)
+		out, _ := s.call("status")
+		wantText(t, out, "chronos "+resumeAnn)
+		s.says(exitDone, resumeAnn, "has skipped 1 run, which need not run later", "chronos redrive bill:")
+	})
+}
+
+func TestPauseInAllJobsNeedsAllJobs(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		limited := s.refusing(func(a chronoshttp.Access) bool { return a.Job == chronoshttp.AllJobs || a.Job == "bill" })
+		limited.says(exitFailed, pauseAnn, "may not")
+		s.says(exitDone, pauseAnn)
+		limited.says(exitFailed, resumeAnn, "may not")
+		limited.says(exitFailed, endAnn, "the pause in all jobs goes on")
+		s.says(exitDone, endAnn, "That pause ends last")
+		s.says(exitDone, resumeAnn, "has no pause in all jobs")
+
+		s.says(exitDone, "pause --all-jobs --group ann", "Check the name", `similar names: "c/ann"`)
+		for _, name := range []string{"pause", "resume"} {
+			s.says(exitUsage, name+" --all-jobs", "needs --group")
+			s.says(exitUsage, name+" bill --all-jobs --group c/ann", "not both")
+			s.says(exitUsage, name+" --group c/ann", "needs the ID of a job")
+		}
+	})
+}
+
+func TestDismissalNamesThePausesThatStay(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		s.r.MustPut(chronos.Job{ID: "ship", PauseGroupOnFailure: true})
+		ofAnn := s.r.MustTrigger("ship", chronos.TriggerRequest{Group: "c/ann"})
+		s.r.MustTrigger("ship", chronos.TriggerRequest{Group: "c/bob"})
+		time.Sleep(time.Minute)
+		s.says(exitDone, "dismiss mail --all", "!pauses")
+		s.says(exitDone, "dismiss "+ofAnn.ID, "still pauses 1 group", "chronos resume ship --group c/ann", "!c/bob")
+		s.says(exitDone, "dismiss --all --status failed", "still pauses 2 groups", "chronos resume ship --group c/bob")
+	})
+}
