@@ -8,11 +8,11 @@ import { phasesList } from './phases.js';
 // readAll waits for this node to catch up, so that it misses no job that has just got work.
 async function readAll(group) {
   const { items, first } = await most('/groups:jobs', { group, sync: true }, Infinity);
-  return { jobs: items, isPartial: Boolean(first.jobs_hidden) };
+  return { jobs: items, isPartial: Boolean(first.jobs_hidden), isPaused: Boolean(first.pause_in_all_jobs), canResume: first.can_resume };
 }
 
 // contents says what a group has in one job.
-const contents = (w) => [
+export const contents = (w) => [
   w.schedule && `the schedule (${w.schedule.schedule_in_words})`, w.pause && 'the pause',
   w.unfinished > 0 && `${plural(w.unfinished, 'unfinished execution')} (${phasesList(w)})`,
   w.failed > 0 && plural(w.failed, 'failure'), w.never_ran > 0 && 'work that never ran',
@@ -22,13 +22,14 @@ const labelOf = (isPartial) => (isPartial ? 'End in the jobs you can see' : 'End
 const perJob = (lines) => h('ul', { class: 'per-job' }, lines.map(([job, ...text]) => h('li', null, job, ': ', text)));
 export const afterFailureText = 'What the program does about an earlier failure goes on, such as a notice or a refund (AfterFailure).';
 const hiddenText = 'You may read only some jobs. The group goes on in any others that have it.';
+const pausedText = 'It stays paused in all jobs, so later work waits.';
 
-const confirmEnd = (group, { jobs, isPartial }) => ask({
+const confirmEnd = (group, { jobs, isPartial, isPaused, canResume }) => ask({
   title: `End this group in ${plural(jobs.length, 'job')}?`, confirm: `End in ${plural(jobs.length, 'job')}`, dismiss: 'Close', danger: true, act: () => true,
   text: [h('span', null, 'This is for a customer who leaves. For the group ', h('code', { class: 'group' }, group), ', it ends:'),
     perJob(jobs.map((w) => [h('strong', null, w.job), contents(w), !w.can_end && h('strong', null, '. You may not end it in this job.')])),
     'It removes schedules with their payloads, cancels unfinished executions, dismisses failed and missed work, and ends pauses. The history stays.', afterFailureText,
-    isPartial && h('strong', null, hiddenText)].filter(Boolean),
+    isPaused && h('strong', null, canResume ? 'Its pause in all jobs ends last, so later work runs.' : pausedText), isPartial && h('strong', null, hiddenText)].filter(Boolean),
 });
 
 // endEach goes on after an error, and returns the errors by job. A user who keeps the feature level is not asked again.
@@ -57,7 +58,7 @@ function report({ jobs, isPartial }, answers, later) {
   const hasEnded = ([job, error]) => (mayBeHalfDone(error) || error.status === 404) && later.jobs?.every((w) => w.job !== job);
   const errors = new Map([...answers].filter((answer) => !hasEnded(answer)));
   const left = later.jobs?.filter((w) => !errors.has(w.job));
-  const isComplete = errors.size === 0 && left?.length === 0;
+  const isComplete = errors.size === 0 && left?.length === 0 && !later.isPaused;
   const headline = errors.size ? `Ended the group in ${jobs.length - errors.size} of ${plural(jobs.length, 'job')}.` : `Ended the group in ${plural(jobs.length, 'job')}.`;
   return {
     tone: errors.size ? 'failed' : isComplete ? 'good' : 'warn',
@@ -66,7 +67,7 @@ function report({ jobs, isPartial }, answers, later) {
       left?.length > 0 && [h('p', null, 'This is left, or has come meanwhile:'), perJob(left.map((w) => [jobLink(w.job), contents(w)])),
         h('p', null, 'A canceled handler runs until it returns, and may still add work to another job. If anything stays below, end the group again.')],
       !left && h('p', null, `Chronos could not check what is left: ${later.detail || later.message}`),
-      isPartial && h('p', null, hiddenText)],
+      later.isPaused && h('p', null, pausedText), isPartial && h('p', null, hiddenText)],
   };
 }
 
@@ -81,6 +82,7 @@ export function endingBar(group, after) {
     if (!before.jobs.length) { say('', 'Nothing is left to end.'); return; }
     if (!await confirmEnd(group, before)) return;
     const errors = await endEach(group, before.jobs, (done) => say('progress', `Ending the group: ${done} of ${plural(before.jobs.length, 'job')}`));
+    if (before.isPaused && before.canResume && !errors.size) await post('/groups:resume', { group }).catch(() => {}); // the report says if it stays
     const { tone, parts } = report(before, errors, await readAll(group).catch((error) => error));
     if (!node.isConnected) { toast(parts, tone); return; }
     await after(); // the page must not contradict the message

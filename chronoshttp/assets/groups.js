@@ -31,7 +31,7 @@ async function pause(job, group) {
     text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times, which need not run later. Running attempts and other groups continue.'].filter(Boolean),
     act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
   });
-  if (done) toast('Paused the group');
+  if (done) toast(`Paused the group in ${job}. In other jobs, it goes on`);
   return done;
 }
 
@@ -42,8 +42,12 @@ async function resume(job, { group, failed, failure }) {
     text: [h('span', null, named(job, group)), failed ? `What has failed stays failed, and later triggers run without it. ${advice}` : 'Its waiting executions start, in their order.'],
     act: () => send(job, 'resume', { group }),
   });
-  if (done) toast('Resumed the group');
-  if (done) showSkipped([done], group);
+  if (!done) return done;
+  const inAll = (await get(`/groups:jobs${query({ group, job })}`).catch(() => ({}))).pause_in_all_jobs;
+  if (inAll) toast(`Ended the pause in ${job}, but the group is still paused in all jobs`, 'warn');
+  else if (done.state.paused) toast(`Ended the pause of the group, but ${job} itself is paused`, 'warn');
+  else toast('Resumed the group');
+  showSkipped([done], group);
   return done;
 }
 
@@ -132,7 +136,8 @@ async function endGroup(job, group) {
   return done;
 }
 
-const then = (act, after) => async () => {
+// then makes the handler of a button.
+export const then = (act, after) => async () => {
   try {
     if (await act()) after();
   } catch (error) {
@@ -143,21 +148,22 @@ const then = (act, after) => async () => {
 export const pauseGroupButton = (job, after) => button('pause', 'Pause a group', then(() => pause(job), after), { 'aria-label': `Pause a group of ${job}`, 'data-key': 'pause a group' });
 
 // groupButtons returns the buttons for a group in one job. work is what is known of it there, as far as the caller has read
-// that: an item of groups:jobs, what the group owes, and whether the job is gone.
-function groupButtons(group, { job, pause: paused, schedule, owed, unfinished, isGone, can_end: canEnd }, after) {
+// that: an item of groups:jobs, what the group owes, whether the job is gone, and whether the group is paused in all jobs.
+function groupButtons(group, { job, pause: paused, schedule, owed, unfinished, isGone, isPausedInAll, can_end: canEnd }, after) {
   const one = (action, label, act, name = label, look = 'small') => button(action, label, then(act, after), { class: look, 'aria-label': `${name} ${group}`, 'data-key': `${name} ${job} ${group}` });
   return h('span', { class: 'buttons' },
     owed?.count > 0 && one('redrive', 'Run failed and missed work', () => runOwed(job, group, named(job, group), Boolean(paused || schedule?.paused)), 'Run failed and missed work of', 'small primary'),
     paused?.failure && one('redrive', 'Run the failure again', () => end(paused.failure, 'redrive', { remark: endsPauseText }), 'Run the failure again in'),
     schedule && one('trigger', 'Add an extra run', () => addRun(job, schedule), 'Add an extra run for'),
     schedule && one('trigger', 'Edit schedule', () => reschedule(job, group), 'Edit schedule of'),
-    paused ? one('resume', 'Resume group', () => resume(job, paused)) : !isGone && one('pause', 'Pause group', () => pause(job, group)),
+    paused ? !paused.in_all_jobs && one('resume', 'Resume group', () => resume(job, paused)) : !isGone && !isPausedInAll && one('pause', 'Pause group', () => pause(job, group)),
     unfinished !== 0 && one('cancel', 'Cancel unfinished work', () => cancel(job, group), 'Cancel unfinished work of'),
     schedule && one('cancel', 'Remove schedule', () => unschedule(job, group)),
     canEnd && one('cancel', 'End in this job', () => endGroup(job, group), 'End in this job the group'));
 }
 
-function cause(job, { group, failed, failure, paused_by: by, pause_note: why }) {
+function cause(job, { group, failed, failure, paused_by: by, pause_note: why, in_all_jobs: inAll }) {
+  if (inAll) return h('span', null, h('a', { href: groupHref(group), 'data-key': `cause ${job} ${group}` }, 'Paused in all jobs'), ` by ${by}`, why && `: ${why}`);
   if (!failed) return h('span', null, by ? `Paused by ${by}` : 'Paused on request', why && `: ${why}`);
   if (!failure) return h('a', { href: executionsHref({ job, group, stage: 'failed' }), 'data-key': `cause ${job} ${group}` }, 'Executions have failed');
   return h('span', null, h('a', { href: executionHref(failure.id), 'data-key': `cause ${job} ${group}` }, 'An execution has failed'), failure.error && [': ', h('span', { class: 'wrong' }, failure.error.slice(0, 300))]);

@@ -1,0 +1,56 @@
+// The pause of a group in all jobs.
+
+import { chip, h, jobLink, when } from './dom.js';
+import { may, most, post } from './api.js';
+import { ask, toast } from './dialog.js';
+import { showSkipped } from './skipped.js';
+
+const named = (group) => h('code', { class: 'group' }, group);
+const why = ({ paused_by: by, pause_note: note }) => [by && ` by ${by}`, note && `: ${note}`];
+
+async function pause(group) {
+  const done = await ask({
+    title: 'Pause this group in all jobs?', confirm: 'Pause in all jobs', fields: [{ name: 'note', label: 'Reason (optional)' }],
+    text: [h('span', null, 'No work of the group ', named(group), ' starts until you resume it, even in jobs in which it has no work yet, or that are added later.'),
+      'Its items and retries wait. Its schedules skip their due times, which need not run later. Running attempts finish.'],
+    act: (v) => post('/groups:pause', { group, note: v.note || undefined }),
+  });
+  if (done?.was_paused) toast(['The group was already paused in all jobs', why(done.pause ?? {})], 'warn');
+  else if (done) toast('Paused the group in all jobs');
+  return done;
+}
+
+// ownPauses lists the jobs that have paused the group by themselves.
+const ownPauses = async (group) => (await most('/groups:jobs', { group }, Infinity)).items.filter((w) => w.pause && !w.pause.in_all_jobs);
+
+const perJob = (jobs) => h('ul', { class: 'per-job' }, jobs.map(({ job, pause: p }) => h('li', null, jobLink(job), ': paused', p.failed ? ' by a failure' : why(p))));
+
+async function resume(group) {
+  const own = await ownPauses(group);
+  const done = await ask({
+    title: 'Resume this group in all jobs?', confirm: 'Resume in all jobs',
+    text: [h('span', null, 'The waiting work of the group ', named(group), ' starts, in its order, and its schedules go on.'),
+      ...(own.length ? [h('strong', null, 'These jobs have a pause of their own, which stays until you end it there:'), perJob(own)] : [])],
+    act: () => post('/groups:resume', { group }),
+  });
+  if (!done) return done;
+  const left = (await ownPauses(group).catch(() => own)).map((w) => w.job);
+  const rest = left.length ? `. It stays paused in ${left.join(', ')}` : '';
+  toast(`${done.was_paused ? 'Ended the pause in all jobs' : 'Somebody had already ended the pause in all jobs'}${rest}`, done.was_paused && !rest ? 'good' : 'warn');
+  showSkipped(done.skipped, group);
+  return done;
+}
+
+// allJobsPause returns a button and a notice for the first page of groups:jobs, and the jobs that are shown. run makes
+// a button's handler of an action.
+export function allJobsPause(group, { pause_in_all_jobs: paused, can_pause: canPause, can_resume: canResume }, jobs, run) {
+  const button = (label, act) => h('button', { type: 'button', id: 'pause-all', 'data-key': 'pause all', on: { click: run(() => act(group)) } }, label);
+  const isHalfResumed = !paused && jobs.some((w) => w.pause?.in_all_jobs);
+  const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, chip('paused'), ' ', text, !canResume && may('resume') && ' Only somebody who may resume every job can end that.');
+  if (paused) return { button: canResume && button('Resume in all jobs', resume), notice: notice('Paused in all jobs ', when(paused.paused_at, false), why(paused)) };
+  if (isHalfResumed) return { button: canResume && button('Resume in all jobs', resume), notice: notice('A resume in all jobs has not finished, so some jobs still hold the group.') };
+  return {
+    button: canPause && button('Pause in all jobs', pause),
+    notice: !canPause && may('pause') && h('p', { class: 'faint' }, 'You may pause only some jobs. In the others, the group goes on.'),
+  };
+}
