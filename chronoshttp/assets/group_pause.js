@@ -1,6 +1,6 @@
 // The pause of a group in all jobs.
 
-import { chip, h, jobLink, when } from './dom.js';
+import { h, jobLink, when } from './dom.js';
 import { may, most, post } from './api.js';
 import { ask, toast } from './dialog.js';
 import { showSkipped } from './skipped.js';
@@ -46,7 +46,7 @@ async function resume(group) {
 export function allJobsPause(group, { pause_in_all_jobs: paused, can_pause: canPause, can_resume: canResume }, jobs, run) {
   const button = (label, act) => h('button', { type: 'button', id: 'pause-all', 'data-key': 'pause all', on: { click: run(() => act(group)) } }, label);
   const isHalfResumed = !paused && jobs.some((w) => w.pause?.in_all_jobs);
-  const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, chip('paused'), ' ', text, !canResume && may('resume') && ' Only somebody who may resume every job can end that.');
+  const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, text, !canResume && may('resume') && ' Only somebody who may resume every job can end that.');
   if (paused) return { button: canResume && button('Resume in all jobs', resume), notice: notice('Paused in all jobs ', when(paused.paused_at, false), why(paused)) };
   if (isHalfResumed) return { button: canResume && button('Resume in all jobs', resume), notice: notice('A resume in all jobs has not finished, so some jobs still hold the group.') };
   return {
