@@ -30,8 +30,8 @@ func checkGroup(group string) error {
 // ResumeGroup, no attempt of the group starts, not even a retry. Running attempts continue, and Trigger still
 // accepts work. Unlike in the pause of a job, Retry.MaxElapsed goes on counting. The note, at most 1 KiB, says why.
 //
-// Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure). Then it gets
-// the note, and only ResumeGroup ends the pause.
+// Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure) or is paused in all
+// jobs. Then it gets the note, and only ResumeGroup ends the pause.
 //
 // If the group has a schedule, the due times that the pause skips count as left out on purpose, whoever asks: no finding
 // reports them, and RedriveAll leaves them. A pause with an actor (WithActor) may have been forgotten, so it causes a
@@ -119,8 +119,8 @@ type PausedGroup struct {
 	// Failed is the ID of an execution whose failure has paused the group (Job.PauseGroupOnFailure). It is empty
 	// after PauseGroup.
 	Failed string
-	// InAllJobs reports that somebody has paused the group in all jobs, with the dashboard or the command. Only they
-	// can end that pause; ResumeGroup leaves it.
+	// InAllJobs reports that somebody has paused the group in all jobs, with the dashboard or the command. ResumeGroup
+	// and EndGroup leave that pause.
 	InAllJobs bool
 }
 

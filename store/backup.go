@@ -333,7 +333,7 @@ func (t *Tx) Unload(most int) (int, error) {
 	return len(keys), nil
 }
 
-// Blank reports whether there are no jobs, no history and no pause that a backup could bring, too.
+// Blank reports whether there are no jobs, no history, and no pause of a group in all jobs. A backup may have the same keys.
 func (r records) Blank() (bool, error) {
 	blank := true
 	for _, prefix := range []string{prefixJobs, prefixExecutions, prefixVersions, prefixAllJobsPauses} {

@@ -161,6 +161,9 @@ func (e *entry) takeContender(f *filling, exec string) error {
 	if err != nil || !e.groupLetsStart(f.job, g, x, g.Active-1) {
 		return err
 	}
+	if passes, err := e.passesAllJobsPause(g); !passes {
+		return err
+	}
 	if passes, err := e.passOrAwaitGroupRate(f.job, g, x); !passes || err != nil {
 		return err
 	}

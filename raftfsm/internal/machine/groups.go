@@ -378,7 +378,10 @@ func (e *entry) startOrReturn(job *jobState, exec string, x *store.Execution) (s
 	if err != nil {
 		return false, err
 	}
-	passes, err := e.passOrAwaitGroupRate(job, g, x)
+	passes, err := e.passesAllJobsPause(g)
+	if passes {
+		passes, err = e.passOrAwaitGroupRate(job, g, x)
+	}
 	if err != nil {
 		return false, err
 	}

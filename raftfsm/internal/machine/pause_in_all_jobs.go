@@ -11,8 +11,8 @@ import (
 // The job's own pause takes the place of the copy, and the copy returns when that ends. So neither ends the other.
 //
 // One command cannot visit all jobs. Its caller therefore aligns each job that has the group. If the caller stops
-// halfway, a job still inherits the pause before the group gets its next contender. Only an inherited pause can thus have
-// a contender, from before it began.
+// halfway, a job still inherits the pause before the group gets its next contender. A contender from before the pause
+// returns to its group when it would start.
 
 // allJobsPause returns the pause of a group in all jobs, nil if it has none.
 func (e *entry) allJobsPause(name string) (*store.GroupPause, error) {
@@ -20,6 +20,12 @@ func (e *entry) allJobsPause(name string) (*store.GroupPause, error) {
 		return nil, nil
 	}
 	return e.tx.AllJobsPause(name)
+}
+
+// passesAllJobsPause reports whether no pause in all jobs keeps the contender of a group from starting.
+func (e *entry) passesAllJobsPause(g groupState) (bool, error) {
+	pause, err := e.allJobsPause(g.id.Name)
+	return pause == nil && err == nil, err
 }
 
 // pauseInAllJobs begins or ends the pause of a group in all jobs. A group that has one keeps its actor and note.
