@@ -12,7 +12,7 @@ async function readAll(group) {
 }
 
 // contents says what a group has in one job.
-export const contents = (w) => [
+const contents = (w) => [
   w.schedule && `the schedule (${w.schedule.schedule_in_words})`, w.pause && 'the pause',
   w.unfinished > 0 && `${plural(w.unfinished, 'unfinished execution')} (${phasesList(w)})`,
   w.failed > 0 && plural(w.failed, 'failure'), w.never_ran > 0 && 'work that never ran',
@@ -29,7 +29,7 @@ const confirmEnd = (group, { jobs, isPartial, isPaused, canResume }) => ask({
   text: [h('span', null, 'This is for a customer who leaves. For the group ', h('code', { class: 'group' }, group), ', it ends:'),
     perJob(jobs.map((w) => [h('strong', null, w.job), contents(w), !w.can_end && h('strong', null, '. You may not end it in this job.')])),
     'It removes schedules with their payloads, cancels unfinished executions, dismisses failed and missed work, and ends pauses. The history stays.', afterFailureText,
-    isPaused && h('strong', null, canResume ? 'Its pause in all jobs ends last, so later work runs.' : pausedText), isPartial && h('strong', null, hiddenText)].filter(Boolean),
+    isPaused && h('strong', null, canResume && !isPartial ? 'Its pause in all jobs ends last, so later work runs.' : pausedText), isPartial && h('strong', null, hiddenText)].filter(Boolean),
 });
 
 // endEach goes on after an error, and returns the errors by job. A user who keeps the feature level is not asked again.
@@ -46,6 +46,14 @@ async function endEach(group, jobs, progress) {
     }
   }
   return errors;
+}
+
+// endPause ends the pause in all jobs, unless that may hold work which has not ended. It returns what the group has then.
+async function endPause(group) {
+  const left = await readAll(group);
+  if (!left.isPaused || !left.canResume || left.isPartial || left.jobs.some((w) => w.schedule || w.unfinished > w.running)) return left;
+  await post('/groups:resume', { group }).catch(() => {}); // the report says if it stays
+  return readAll(group);
 }
 
 // mayBeHalfDone reports whether the server may have begun before an error. EndGroup pauses the group first.
@@ -82,8 +90,7 @@ export function endingBar(group, after) {
     if (!before.jobs.length) { say('', 'Nothing is left to end.'); return; }
     if (!await confirmEnd(group, before)) return;
     const errors = await endEach(group, before.jobs, (done) => say('progress', `Ending the group: ${done} of ${plural(before.jobs.length, 'job')}`));
-    if (before.isPaused && before.canResume && !errors.size) await post('/groups:resume', { group }).catch(() => {}); // the report says if it stays
-    const { tone, parts } = report(before, errors, await readAll(group).catch((error) => error));
+    const { tone, parts } = report(before, errors, await endPause(group).catch((error) => error));
     if (!node.isConnected) { toast(parts, tone); return; }
     await after(); // the page must not contradict the message
     say(tone, parts);

@@ -19,9 +19,9 @@ and the work that never ran, and end its pause. Its history and its keys stay,
 and the calls of AfterFailure for earlier failures go on.
 
 With --all-jobs, it lists what will end, and ends the group in each of those
-jobs. Then it ends a pause in all jobs. It fails, and names the jobs, if one
-refuses or the group has new work afterwards. It leaves out the jobs that you
-may not read, and warns of that.
+jobs. It fails, and names the jobs, if one refuses or the group has new work
+afterwards. Otherwise, it ends a pause in all jobs, too. It leaves out the jobs
+that you may not read, and warns of that.
 
 If the command fails, repeat it. It needs the actions cancel, redrive and
 resume. To stop a group only for a while, use "chronos pause --group".`,

@@ -104,18 +104,28 @@ func (c *command) endGroupInAllJobs(ctx context.Context, a *api, group string) e
 			result.Ended = append(result.Ended, g.Job)
 		}
 	}
-	if result.PauseInAllJobs != nil && len(result.NotEnded) == 0 { // otherwise it still holds what is left
-		if err := a.call(ctx, http.MethodPost, "/groups:resume", apijson.Group{Group: group}, nil); err != nil {
+	after, readErr := a.readGroupJobs(ctx, "", group, true)
+	if readErr == nil && after.PauseInAllJobs != nil {
+		if err := a.endPauseInAllJobs(ctx, after); err != nil {
 			result.NotEnded = append(result.NotEnded, endFailure{"*", "the pause in all jobs goes on: " + err.Error()})
+		} else {
+			after, readErr = a.readGroupJobs(ctx, "", group, true)
 		}
 	}
-	after, readErr := a.readGroupJobs(ctx, "", group, true)
 	if readErr == nil {
 		result.Left = after.Jobs
 	}
 	printErr = cmp.Or(printErr, c.printEnded(result))
 	c.warnOfGroupGaps(ctx, a, result.groupJobs)
 	return cmp.Or(result.incompleteError(readErr), printErr)
+}
+
+// endPauseInAllJobs ends that pause of an ended group, unless it may hold work that has not ended.
+func (a *api) endPauseInAllJobs(ctx context.Context, left groupJobs) error {
+	if left.JobsHidden || slices.ContainsFunc(left.Jobs, func(g groupInJob) bool { return g.Schedule != nil || g.Unfinished > g.Running }) {
+		return errors.New("it may hold work that has not ended")
+	}
+	return a.call(ctx, http.MethodPost, "/groups:resume", apijson.Group{Group: left.Group}, nil)
 }
 
 // printEnded says in which jobs the group has ended, and what it has now.

@@ -83,6 +83,11 @@ func TestPauseInAllJobsWithLimitedRights(t *testing.T) {
 	b.open(s.base, "groups/ann")
 	b.click("#end-all")
 	b.has("dialog", "Its pause in all jobs ends last")
+	s.trigger("mail", chronos.TriggerRequest{Group: "ann"}) // the dialog does not list it
+	b.confirm()
+	b.has("#ending .warn", "It stays paused in all jobs")
+	b.has("#ending li", "mail: the pause, 1 unfinished execution")
+	b.click("#end-all")
 	b.confirm()
 	b.has("#ending .good", "No job has anything left")
 	b.has("#pause-all", "Pause in all jobs")
