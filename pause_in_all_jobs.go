@@ -54,6 +54,11 @@ func (m moduleCalls) ResumeInAllJobs(ctx context.Context, group string) (wasPaus
 	if err == nil {
 		heldSince, err = m.s.inheritedPauses(ctx, group)
 	}
+	if pause != nil { // a job's own pause may have interrupted its copy
+		for job := range heldSince {
+			heldSince[job] = pause.PausedAt
+		}
+	}
 	if err == nil {
 		err = alignGroupPauses(ctx, c, group, slices.Sorted(maps.Keys(heldSince)))
 	}

@@ -101,7 +101,7 @@ func (c *call) showPausedGroup(g chronos.PausedGroup) (apijson.PausedGroup, erro
 	if g.Failed == "" {
 		return out, nil
 	}
-	x, err := c.sched().Execution(c.ctx, g.Failed)
+	x, err := c.failureThatPauses(g)
 	if err != nil && !errors.Is(err, chronos.ErrNotFound) {
 		return out, err
 	}
@@ -110,4 +110,17 @@ func (c *call) showPausedGroup(g chronos.PausedGroup) (apijson.PausedGroup, erro
 		out.Failure = &shown
 	}
 	return out, nil
+}
+
+// failureThatPauses returns a failure that has paused a group. It is a dismissed one only if all are.
+func (c *call) failureThatPauses(g chronos.PausedGroup) (chronos.Execution, error) {
+	first, err := c.sched().Execution(c.ctx, g.Failed)
+	if err != nil || !first.Dismissed {
+		return first, err
+	}
+	open := chronos.Query{Job: first.Job, Group: g.Group, Stage: chronos.StageFailed, Dismissed: new(false), Replaced: new(false), EndedFrom: g.PausedAt, Limit: 1}
+	for x, err := range c.sched().Executions(c.ctx, open) {
+		return x, err
+	}
+	return first, nil
 }

@@ -90,6 +90,9 @@ func (c *call) pauseInAllJobsOf(group string) (*apijson.PausedGroup, error) {
 	if pause == nil {
 		return nil, err
 	}
+	if !c.canRead(AllJobs) { // as in the notable changes
+		pause.PausedBy, pause.PauseNote = "", ""
+	}
 	shown, err := c.showPausedGroup(*pause)
 	return &shown, err
 }

@@ -36,10 +36,10 @@ func resumeGroup(c *call) error {
 	return c.sendResumed(body.Group, pausedAt)
 }
 
-// groupPausedAt returns when the pause of a group began, or the zero time if it has none.
+// groupPausedAt returns when the job's own pause of a group began, or the zero time if it has none.
 func (c *call) groupPausedAt(group string) (time.Time, error) {
 	for g, err := range bridge.CallsOf(c.sched()).PausedGroups(c.ctx, c.id, group) {
-		if err != nil || g.Group == group {
+		if err != nil || (g.Group == group && !g.InAllJobs) {
 			return g.PausedAt, err
 		}
 		if g.Group > group {

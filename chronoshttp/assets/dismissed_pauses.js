@@ -40,7 +40,7 @@ async function resume(selection, offered) {
     },
   });
   const others = offered.length - resumed;
-  if (done) toast(`Resumed ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}`, others ? 'warn' : 'good');
+  if (done) toast(`Ended the pause of ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}`, others ? 'warn' : 'good');
   return done;
 }
 

@@ -2,7 +2,7 @@
 
 import { complainIn, empty, executionsHref, h, jobLink, path, swap } from './dom.js';
 import { get, may, most, query } from './api.js';
-import { contents, endingBar } from './group_end.js';
+import { endingBar } from './group_end.js';
 import { allJobsPause } from './group_pause.js';
 import { groupState, then } from './groups.js';
 import { withPayloads } from './item.js';
@@ -11,12 +11,11 @@ import { readOwed } from './owed.js';
 
 const jobsAtOnce = 20; const rows = 10;
 
-// readJobs reads up to limit jobs of a group. Those in which it has only a history come last.
-async function readJobs(group, limit) {
-  const all = await most('/groups:jobs', { group, history: true }, limit);
-  const busy = all.more ? (await most('/groups:jobs', { group }, limit)).items : all.items.filter(contents);
-  const idle = all.items.filter((w) => !contents(w) && !busy.some((b) => b.job === w.job));
-  return { ...all, items: [...busy, ...idle.map((w) => ({ ...w, can_end: false }))].slice(0, limit) };
+// withIdleJobs adds the jobs in which the group has only a history, because a user may want to pause it there, too.
+function withIdleJobs(busy, history, limit) {
+  const idle = [...history].filter((job) => !busy.items.some((w) => w.job === job)).sort().map((job) => ({ job, unfinished: 0, can_end: false }));
+  const items = [...busy.items, ...(busy.more ? [] : idle)];
+  return { items: items.slice(0, limit), more: busy.more || items.length > limit };
 }
 
 const isMissing = (job) => get(`/jobs/${path(job)}`).then(() => false, (e) => { if (e.status === 404) return true; throw e; });
@@ -29,6 +28,7 @@ async function withRepairs(group, w, isPausedInAll) {
 
 export function groupPage(group) {
   let shown = jobsAtOnce; let turn = 0;
+  let known; // the jobs of its history. That read is costly, so later refreshes only add to them
   const error = h('div'); const action = h('div', { class: 'buttons' }); const state = h('div'); const jobs = h('div', { id: 'group-jobs' }); const failed = h('div'); const newest = h('div');
   const again = () => update().catch(complainIn(error));
   const ending = endingBar(group, again);
@@ -36,8 +36,11 @@ export function groupPage(group) {
 
   async function update() {
     const mine = ++turn;
-    const [found, failures, history] = await Promise.all([readJobs(group, shown), list({ stage: 'failed', dismissed: false }), list()]);
-    const all = await Promise.all(found.items.map((w) => withRepairs(group, w, Boolean(found.first.pause_in_all_jobs))));
+    const [found, failures, history] = await Promise.all([most('/groups:jobs', { group }, shown), list({ stage: 'failed', dismissed: false }), list()]);
+    known ??= new Set((await most('/groups:jobs', { group, history: true }, Infinity)).items.map((w) => w.job));
+    for (const { job } of history.items) known.add(job);
+    const listed = withIdleJobs(found, known, shown);
+    const all = await Promise.all(listed.items.map((w) => withRepairs(group, w, Boolean(found.first.pause_in_all_jobs))));
     if (mine !== turn) return;
     const isPartial = found.first.jobs_hidden;
     swap(error);
@@ -46,7 +49,7 @@ export function groupPage(group) {
     swap(action, pause.button, ((found.more && may('cancel')) || found.items.some((w) => w.can_end)) && ending.button(isPartial));
     swap(jobs, isPartial && h('p', { class: 'faint' }, 'You may read only some jobs, so others may have this group, too.'),
       all.length ? h('div', { class: 'card jobs-of-group' }, all.map(jobPart)) : empty('Nothing of this group was found', 'The name must match exactly. Retention removes old executions.'),
-      found.more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more jobs', on: { click: () => { shown += jobsAtOnce; again(); } } }, 'Show more jobs')));
+      listed.more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more jobs', on: { click: () => { shown += jobsAtOnce; again(); } } }, 'Show more jobs')));
     swap(failed, listCard('failures', 'Failures', failures, 'All failures', { stage: 'failed' }));
     swap(newest, listCard('runs', 'Newest executions', history, 'Search and filter'));
   }

@@ -31,7 +31,7 @@ async function pause(job, group) {
     text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times, which need not run later. Running attempts and other groups continue.'].filter(Boolean),
     act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
   });
-  if (done) toast(`Paused the group in ${job}. In other jobs, it goes on`);
+  if (done) toast(`Paused the group in ${job} only`);
   return done;
 }
 

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 const (
@@ -46,6 +49,8 @@ func TestForgottenPauseInAllJobs(t *testing.T) {
 		time.Sleep(25 * time.Hour)
 		out, _ := s.call("status")
 		wantText(t, out, "chronos "+resumeAnn)
+		s.says(exitDone, "pause bill --group c/ann")
+		s.says(exitDone, "resume bill --group c/ann", "!skipped")
 		s.says(exitDone, resumeAnn, "has skipped 1 run, which need not run later", "chronos redrive bill:")
 	})
 }
@@ -54,7 +59,8 @@ func TestPauseInAllJobsNeedsAllJobs(t *testing.T) {
 	withCustomers(t, func(s customers) {
 		limited := s.refusing(func(a chronoshttp.Access) bool { return a.Job == chronoshttp.AllJobs || a.Job == "bill" })
 		limited.says(exitFailed, pauseAnn, "may not")
-		s.says(exitDone, pauseAnn)
+		s.says(exitDone, pauseAnn+" --note fraud")
+		limited.says(exitDone, "why --all-jobs --group c/ann", "is paused in all jobs", "!fraud")
 		limited.says(exitFailed, resumeAnn, "may not")
 		limited.says(exitFailed, endAnn, "the pause in all jobs goes on")
 		s.says(exitDone, endAnn, "That pause ends last")
@@ -78,5 +84,36 @@ func TestDismissalNamesThePausesThatStay(t *testing.T) {
 		s.says(exitDone, "dismiss mail --all", "!pauses")
 		s.says(exitDone, "dismiss "+ofAnn.ID, "still pauses 1 group", "chronos resume ship --group c/ann", "!c/bob")
 		s.says(exitDone, "dismiss --all --status failed", "still pauses 2 groups", "chronos resume ship --group c/bob")
+	})
+}
+
+func TestDismissalLeavesAPauseWithAFurtherFailure(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		s.r.MustHandleAs("slow", rig.IgnoreContext(time.Second, rig.ErrBoom))
+		s.r.MustPut(chronos.Job{ID: "ship", Handler: "slow", PauseGroupOnFailure: true, Parallel: 2, Concurrency: chronos.Concurrency{PerGroup: 2}})
+		first := s.r.MustTrigger("ship", chronos.TriggerRequest{Group: "c/ann"})
+		time.Sleep(time.Second / 2)
+		second := s.r.MustTrigger("ship", chronos.TriggerRequest{Group: "c/ann"})
+		time.Sleep(time.Minute)
+		s.says(exitDone, "dismiss "+first.ID, "!pauses")
+		s.says(exitDone, "dismiss "+second.ID, "still pauses 1 group")
+	})
+}
+
+func TestEndKeepsThePauseOfWorkThatHasComeMeanwhile(t *testing.T) {
+	withCustomers(t, func(s customers) {
+		s.says(exitDone, pauseAnn)
+		var order chronos.Execution
+		busy := s.through(func(r *http.Request) error {
+			if strings.HasSuffix(r.URL.Path, ":end-group") && order.ID == "" {
+				order = s.r.MustTrigger("idle", chronos.TriggerRequest{Group: "c/ann"})
+			}
+			return nil
+		})
+		busy.says(exitFailed, endAnn, "the pause in all jobs goes on", "idle: the group has new work")
+		time.Sleep(time.Minute)
+		if x := s.r.MustExecution(order.ID); x.Waiting != chronos.WaitingPaused {
+			t.Errorf("the order is %s, and waits for %q", x.Status, x.Waiting)
+		}
 	})
 }

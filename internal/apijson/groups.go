@@ -76,7 +76,7 @@ type PausedGroup struct {
 	PausedBy  string     `json:"paused_by,omitempty" doc:"who paused it"`
 	PauseNote string     `json:"pause_note,omitempty" doc:"and why"`
 	Failed    string     `json:"failed,omitempty" doc:"the ID of the execution whose failure has paused it, or of the first of several; absent: somebody has paused it"`
-	Failure   *Execution `json:"failure,omitempty" doc:"that execution, while it is kept and not repaired"`
+	Failure   *Execution `json:"failure,omitempty" doc:"that execution, while it is kept and not repaired; if it is dismissed, another of them that is not"`
 	InAllJobs bool       `json:"in_all_jobs,omitempty" doc:"this is its pause in all jobs, which only groups:resume ends"`
 }
 
