@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/agent/typedjson"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/commit/roster"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -30,7 +31,7 @@ import (
 // A failure is not retried, and a due time is skipped while the previous run is unfinished. After an outage, the last missed
 // due time runs late. For other policies, use [Define], of which Func is the short form.
 func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) error) {
-	d := &definedJob{job: Job{ID: id, Schedule: schedule}, place: placeOfCall(), hasNoFields: true}
+	d := &definedJob{job: Job{ID: id, Schedule: schedule}, place: placeOfCall(), payload: &bridge.PayloadType{}}
 	if fn == nil {
 		d.mistake = invalid("fn", "is nil")
 	}
@@ -121,7 +122,7 @@ func newTypedJob[T any](place string, job Job) *definedJob {
 	job.Labels = maps.Clone(job.Labels)
 	job.Placement.Labels = maps.Clone(job.Placement.Labels)
 	job.Follow.Labels = maps.Clone(job.Follow.Labels)
-	d := &definedJob{job: job, place: place, hasNoFields: typedjson.HasNoFields(reflect.TypeFor[T]())}
+	d := &definedJob{job: job, place: place, payload: payloadTypeOf(typedjson.Decode[T])}
 	if err := typedjson.CheckType(reflect.TypeFor[T]()); err != nil {
 		d.mistake = invalid("payload", "%v", err)
 	}
@@ -260,8 +261,8 @@ type definedJob struct {
 	mistake error        // in the call itself; fixed once the job is in the list
 	entry   roster.Entry // of a call without a mistake
 
-	hasNoFields bool // the type of its payload has none
-	takesCalls  bool // its handler takes many items
+	payload    *bridge.PayloadType // nil for the job of AfterFailure
+	takesCalls bool                // its handler takes many items
 
 	refusal  error // why the stored state does not allow the job; definitions.mu guards it
 	declared atomic.Bool
@@ -327,6 +328,9 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 	}
 	if d.mistake == nil {
 		d.mistake = s.register(job.Handler, job.ID, h, d.takesCalls)
+	}
+	if d.mistake == nil {
+		bridge.Of(s).SetPayloadType(job.Handler, d.payload)
 	}
 	if l.caughtUp != nil {
 		if job.Labels == nil {
@@ -452,7 +456,7 @@ func (l *definitions) hasNoFields(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := l.byID[id]
-	return d != nil && d.hasNoFields
+	return d != nil && d.payload != nil && (d.payload.Type == nil || typedjson.HasNoFields(d.payload.Type))
 }
 
 // refuse notes why the stored state does not allow a job.

@@ -41,6 +41,7 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	if err := s.register(name, "", h, false); err != nil {
 		return err
 	}
+	bridge.Of(s).SetPayloadType(name, payloadTypeOfHandler(h))
 	return s.agent.AnnounceHandlers()
 }
 
@@ -97,13 +98,15 @@ func executionOf(a *dispatch.Attempt, node string) Execution {
 // payload that this node cannot decode goes to the other nodes, which may run another release, unless
 // the job is AtMostOnce. If none can decode it, the execution fails without a retry.
 func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Handler {
-	return func(ctx context.Context, x Execution) error {
+	h := &jsonHandler{payload: payloadTypeOf(typedjson.Unmarshal[T])}
+	h.run = func(ctx context.Context, x Execution) error {
 		payload, err := typedjson.Unmarshal[T](x.Payload)
 		if err != nil {
 			return Permanent(&undecodableError{error: fmt.Errorf("payload of %s %w", x.Job, err)})
 		}
 		return fn(ctx, x, payload)
 	}
+	return h.handle
 }
 
 // undecodableError is the error of a handler that cannot read its payload, or what an earlier attempt has saved.

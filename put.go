@@ -167,20 +167,7 @@ func changesNothing(put *raftfsm.Put, old planner.StoredJob) bool {
 // Rollback creates a new version of the job with the definition of an earlier version,
 // including its secrets. Like Put, it refuses jobs that would follow each other in a circle.
 func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Job, error) {
-	c, err := s.beginCall(ctx, checkID("id", id))
-	if err != nil {
-		return Job{}, err
-	}
-	if err := s.commits.CatchUp(ctx); err != nil {
-		return Job{}, err
-	}
-	o, err := c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
-		return s.rollbackCommand(ctx, c, id, version, old)
-	}})
-	if err != nil || o.Cmd == nil {
-		return Job{}, err
-	}
-	return s.jobAfterPut(o), nil
+	return moduleCalls{s}.RollbackFrom(ctx, id, 0, version)
 }
 
 // rollbackCommand makes the command that restores an earlier definition.

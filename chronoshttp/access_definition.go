@@ -42,7 +42,7 @@ func (c *call) followsAnother(j *chronos.Job) bool {
 
 // keeps reports whether a put leaves a part of the stored job unchanged, so that this part needs no permission. same
 // compares the part. If it is unchanged, keeps sets j.Version to the stored version, or the put could bring back what the
-// program removes meanwhile. A rollback takes no expected version, so keeps is false for it.
+// program removes meanwhile. A rollback does not store j, so keeps is false for it.
 func (c *call) keeps(j *chronos.Job, same func(old chronos.Job) bool) bool {
 	old, err := c.sched().Get(c.ctx, j.ID)
 	if err != nil || c.route.action != ActionPut || j.Version > old.Version || !same(old) {

@@ -62,6 +62,8 @@ var aimedBodies = map[string][]string{
 	"unscheduleGroup":  {`{"group": "g"}`},
 	"endGroup":         {`{"group": "g"}`},
 	"skipRun":          {`{"due": "2001-01-01T00:00:00Z"}`},
+	"unskipRun":        {`{"due": "2001-01-01T00:00:00Z"}`},
+	"checkPayload":     {`{"payload": "{\"x\": 1}"}`, `{"payload": "{\"x\": 1}", "handler": "hr/payroll"}`},
 	"triggerJob":       {`{"key": "k"}`, `{"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}`, `{"overlap": "terminate_other"}`},
 	"triggerAll":       {`{"triggers": [{"key": "k"}, {"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}]}`},
 	"backfillJob":      {`{"from": "1999-01-01T00:00:00Z", "to": "1999-01-02T00:00:00Z", "track": true}`},
@@ -83,6 +85,7 @@ var aimedParams = map[string][]string{
 	"drop":      {"until"},
 	"own_state": {"true"},
 	"history":   {"true"},
+	"pause_tag": {"none"},
 	"job":       nil, // it is combined with each of the others
 
 	"label": {"team=SECRET"}, "labels": {"team=SECRET", "team"}, "q": {"hr/", "SECRET"}, "handler": {"shared", "hr/payroll"},

@@ -173,10 +173,10 @@ func getJob(c *call) error {
 }
 
 // sendJob answers with a job, and with its version as the ETag.
-func (c *call) sendJob(j chronos.Job) error { return c.sendJobWith(j, nil) }
+func (c *call) sendJob(j chronos.Job) error { return c.sendJobWith(j, nil, nil) }
 
-// sendJobWith is sendJob with what a pause has skipped, which may be nil.
-func (c *call) sendJobWith(j chronos.Job, skipped *apijson.Skipped) error {
+// sendJobWith is sendJob with what a pause has skipped, and whether the job was paused before. Both may be nil.
+func (c *call) sendJobWith(j chronos.Job, skipped *apijson.Skipped, wasPaused *bool) error {
 	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
@@ -184,6 +184,7 @@ func (c *call) sendJobWith(j chronos.Job, skipped *apijson.Skipped) error {
 	if err != nil {
 		return err
 	}
+	shown.WasPaused = wasPaused
 	return c.send(shown)
 }
 
@@ -340,7 +341,15 @@ func pauseJob(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	return c.sendJobAfter(c.sched().PauseWith(c.ctx, c.id, chronos.PauseOptions{Until: body.Until, HoldAll: body.HoldAll, Note: body.Note}))
+	before, _ := c.sched().Get(c.ctx, c.id) // this node may be behind, so PauseWith decides about errors
+	if err := c.sched().PauseWith(c.ctx, c.id, chronos.PauseOptions{Until: body.Until, HoldAll: body.HoldAll, Note: body.Note}); err != nil {
+		return err
+	}
+	j, err := c.sched().Get(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	return c.sendJobWith(j, nil, new(before.State.Paused && before.State.PausedAt.Equal(j.State.PausedAt)))
 }
 
 func skipRun(c *call) error {
@@ -349,6 +358,14 @@ func skipRun(c *call) error {
 		return err
 	}
 	return c.sendJobAfter(c.sched().SkipRun(c.ctx, c.id, body.Due))
+}
+
+func unskipRun(c *call) error {
+	var body apijson.Skip
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	return c.sendJobAfter(bridge.CallsOf(c.sched()).UnskipRun(c.ctx, c.id, body.Due))
 }
 
 // sendJobAfter answers with the job as it is after a call.

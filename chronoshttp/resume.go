@@ -15,10 +15,16 @@ func resumeJob(c *call) error {
 	if err != nil && !errors.Is(err, chronos.ErrNotFound) { // this node may be behind, so Resume decides
 		return err
 	}
-	if err := c.sched().Resume(c.ctx, c.id); err != nil {
+	wasPaused := before.State.Paused
+	if tag := c.param(paramPauseTag.name); tag != "" {
+		wasPaused, err = c.resumeSeen(tag)
+	} else {
+		err = c.sched().Resume(c.ctx, c.id)
+	}
+	if err != nil {
 		return err
 	}
-	return c.sendResumed("", before.State.PausedAt)
+	return c.sendResumed("", before.State.PausedAt, &wasPaused)
 }
 
 func resumeGroup(c *call) error {
@@ -33,7 +39,7 @@ func resumeGroup(c *call) error {
 	if err := c.sched().ResumeGroup(c.ctx, c.id, body.Group); err != nil {
 		return err
 	}
-	return c.sendResumed(body.Group, pausedAt)
+	return c.sendResumed(body.Group, pausedAt, nil)
 }
 
 // groupPausedAt returns when the job's own pause of a group began, or the zero time if it has none.
@@ -50,10 +56,7 @@ func (c *call) groupPausedAt(group string) (time.Time, error) {
 }
 
 // sendResumed answers with the job, and with what a pause has skipped. pausedAt is zero if there was no pause.
-func (c *call) sendResumed(group string, pausedAt time.Time) error {
-	if pausedAt.IsZero() {
-		return getJob(c)
-	}
+func (c *call) sendResumed(group string, pausedAt time.Time, wasPaused *bool) error {
 	skipped, err := c.skippedSince(c.id, group, pausedAt)
 	if err != nil {
 		return err
@@ -62,11 +65,14 @@ func (c *call) sendResumed(group string, pausedAt time.Time) error {
 	if err != nil {
 		return err
 	}
-	return c.sendJobWith(j, skipped)
+	return c.sendJobWith(j, skipped, wasPaused)
 }
 
 // skippedSince returns what a pause that has just ended has skipped, nil if there is nothing to run.
 func (c *call) skippedSince(job, group string, pausedAt time.Time) (*apijson.Skipped, error) {
+	if pausedAt.IsZero() {
+		return nil, nil
+	}
 	out := &apijson.Skipped{From: pausedAt, To: time.Now().UTC()}
 	q := chronos.Query{Job: job, Group: group, Status: []chronos.Status{chronos.StatusSkipped}, EndedFrom: pausedAt, To: out.To}
 	// Each search below may read the job's whole history, and a short pause has mostly skipped nothing.

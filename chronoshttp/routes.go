@@ -57,7 +57,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, allJobsPauseRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, allJobsPauseRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, payloadCheckRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -99,8 +99,12 @@ var jobRoutes = []route{
 		status: http.StatusOK, result: apijson.Job{}, run: skipRun,
 	},
 	{
+		method: "POST", path: base + "/jobs/{id}:unskip", action: ActionResume, name: "unskipRun", doc: "Take back the skip of a job's next run; 409 if the job is paused", body: apijson.Skip{},
+		status: http.StatusOK, result: apijson.Job{}, run: unskipRun,
+	},
+	{
 		method: "POST", path: base + "/jobs/{id}:resume", action: ActionResume, name: "resumeJob", doc: "Let a job's schedule go on, from now",
-		status: http.StatusOK, result: apijson.Job{}, run: resumeJob,
+		status: http.StatusOK, result: apijson.Job{}, run: resumeJob, query: []param{paramPauseTag},
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger", action: ActionTrigger, name: "triggerJob", doc: "Run a job now, outside its schedule; the status of the answer may be skipped",
@@ -201,7 +205,7 @@ var versionRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:rollback", action: ActionRollback, name: "rollbackJob", doc: "Make a new version with the definition of an earlier one",
-		body: apijson.Rollback{}, status: http.StatusOK, result: apijson.Job{}, run: rollbackJob,
+		body: apijson.Rollback{}, status: http.StatusOK, result: apijson.Job{}, run: rollbackJob, header: []param{headerMatch},
 	},
 }
 

@@ -97,6 +97,9 @@ func isFailing(j chronos.Job, unrepaired chronos.JobFailures) bool {
 // showJobWithError is showJob, plus the job's failures and their newest error.
 func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (apijson.Job, error) {
 	out := c.showJob(j)
+	if err := c.addPauses(&out); err != nil {
+		return out, err
+	}
 	out.State.Failing = isFailing(j, unrepaired)
 	out.State.Unrepaired = unrepaired.Count
 	out.State.UnrepairedAt = unrepaired.LastEnd

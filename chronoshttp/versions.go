@@ -6,9 +6,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/apijson"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 func showVersion(v chronos.Version) apijson.Version {
@@ -95,7 +97,7 @@ func definitionOf(v chronos.Version) chronos.Job {
 	return v.Job
 }
 
-// rollbackJob gives a job the definition of an earlier version again.
+// rollbackJob gives a job the definition of an earlier version again, if it is at the version that If-Match asks for.
 func rollbackJob(c *call) error {
 	var body apijson.Rollback
 	if err := c.readBody(&body); err != nil {
@@ -114,5 +116,17 @@ func rollbackJob(c *call) error {
 		return err
 	}
 	j := found[body.Version].Job
-	return c.storeIfAllowed(&j, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
+	var current uint64
+	if match := strings.Join(c.r.Header.Values("If-Match"), ", "); match != "" && match != "*" {
+		if current, err = c.expectedVersion(match, c.id); err != nil {
+			return err
+		}
+	}
+	err = c.storeIfAllowed(&j, func() (chronos.Job, error) {
+		return bridge.CallsOf(c.sched()).RollbackFrom(c.ctx, c.id, current, body.Version)
+	})
+	if current != 0 && errors.Is(err, chronos.ErrConflict) {
+		return c.asFailedPrecondition(err, c.id)
+	}
+	return err
 }

@@ -16,6 +16,8 @@ type Job struct {
 	State      State      `json:"state" doc:"how it stands"`
 
 	Skipped *Skipped `json:"skipped,omitempty" doc:"in the answer to a resume: what the pause has skipped. To run it, pass its times, the job and the group to executions:redrive, with never_ran=true and status=skipped. That leaves what has expired"`
+	// WasPaused is a pointer, because false is an answer.
+	WasPaused *bool `json:"was_paused,omitempty" doc:"in the answer to a pause or resume of the job: whether it was paused before"`
 }
 
 // State is what the scheduler knows of a job.
@@ -30,6 +32,8 @@ type State struct {
 	PauseNote       string         `json:"pause_note,omitempty" doc:"and why"`
 	PausedAt        time.Time      `json:"paused_at,omitzero" doc:"and when"`
 	PausedUntil     time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
+	Pauses          []Pause        `json:"pauses,omitempty" doc:"all its pauses, oldest first; the fields above describe the one that ends last"`
+	PauseTag        string         `json:"pause_tag,omitempty" doc:"changes with its pauses; for :resume"`
 	HoldsAll        bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
 	PausedGroups    int            `json:"paused_groups,omitempty" doc:"how many of its groups are paused"`
 	Schedules       int            `json:"schedules,omitempty" doc:"how many of its groups have a schedule; next_due and exhausted are only about the job's own"`
@@ -56,6 +60,13 @@ type State struct {
 	Overdue         bool           `json:"overdue,omitempty" doc:"that has passed"`
 }
 
+// Pause is one of the pauses that a job has at once.
+type Pause struct {
+	Actor string    `json:"actor,omitempty" doc:"who has asked for it"`
+	Note  string    `json:"note,omitempty" doc:"and why"`
+	Until time.Time `json:"until,omitzero" doc:"its end; absent: it has none"`
+}
+
 // Jobs is a page of jobs.
 type Jobs struct {
 	Items       []Job  `json:"items" doc:"by ID"`
@@ -70,7 +81,7 @@ type Note struct {
 	HoldAll bool      `json:"hold_all,omitempty" doc:"also holds runs by hand, backfills and single redrives until the pause ends"`
 }
 
-// Skip is the body of a request to skip a run.
+// Skip is the body of a request to skip a run, or to take that back.
 type Skip struct {
 	Due time.Time `json:"due" doc:"when that run is due, as state.next_due has shown it; 409 if it is not the next one any more"`
 }

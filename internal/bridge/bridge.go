@@ -47,6 +47,7 @@ type Bridge struct {
 	DescribeSchedule func(text, id string) string
 
 	jobOfHandler sync.Map
+	payloadTypes sync.Map
 }
 
 // RedriveRisks says which of these conditions of a chronos.Query an execution meets.
