@@ -1,6 +1,7 @@
 // Calls of the API, relative to where the page is.
 
 import { released } from './dom.js';
+import { limits, noteAnswer, timed } from './contact.js';
 import { keepingLevel } from './level.js';
 import { foreignProblem, forMiddleware, noteToken } from './middleware.js';
 
@@ -14,6 +15,9 @@ export class Problem extends Error {
     this.uncertain = body.uncertain;
     this.errors = body.errors;
     this.level = body.level;
+    this.unchanged = body.unchanged;
+    this.timedOut = body.timedOut;
+    this.mayPass = !status || status >= 500; // without the user's help
   }
 }
 
@@ -29,27 +33,48 @@ export function address(path) {
   return url.href;
 }
 
-async function call(method, path, { body, headers, revive, signal }) {
-  const writes = method !== 'GET';
-  let answer;
+// limitOf returns how long a request may take. Some take as long as there are executions to read or to change.
+function limitOf(method, path, changes) {
+  if (/[?&]payload=/.test(path)) return limits.none;
+  if (!changes) return /^\/(executions[:?]|groups:jobs|search|simulate)|:backfill$/.test(path) ? limits.scan : limits.read;
+  const isLong = method === 'DELETE' || /^\/executions:|:(backfill|cancel-backfill|cancel-group|end-group|redrive)(\?|$)/.test(path);
+  return isLong ? limits.none : limits.write;
+}
+
+let clockAhead; // how far the cluster's clock is ahead of this one
+
+// deadline keeps a request that a network or a hung server holds back from taking effect long after the page has given it up.
+const deadline = () => clockAhead !== undefined && { 'Chronos-Deadline': String(Date.now() + clockAhead + limits.write) };
+
+// exchange sends a request and reads all of its answer, which may also stop halfway.
+async function exchange(method, path, { body, headers, signal, changes }, timeUp) {
   try {
-    answer = await fetch(address(path), {
-      method, signal, credentials: 'same-origin', cache: 'no-store',
-      headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...(writes ? forMiddleware(headers) : headers) },
+    const answer = await fetch(address(path), {
+      method, signal: AbortSignal.any([timeUp, signal].filter(Boolean)), credentials: 'same-origin', cache: 'no-store',
+      headers: { ...(body !== undefined && { 'Content-Type': 'application/json' }), ...(changes && deadline()), ...(method === 'GET' ? headers : forMiddleware(headers)) },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
+    if (answer.headers.has('Chronos-Time')) clockAhead = Number(answer.headers.get('Chronos-Time')) - Date.now();
+    return { answer, text: await answer.text() };
   } catch {
+    if (timeUp.aborted) throw new Problem({ title: 'The server does not answer', detail: 'It may hang or be overloaded, or the network may be down.', timedOut: true, uncertain: changes }, 0);
     // A redirect to another site's login looks the same to a script.
-    throw new Problem({ title: 'Cannot reach the server', detail: 'The server or the network may be down, or you may have to reload and sign in. This page may show old data.' }, 0);
+    throw new Problem({ title: 'Cannot reach the server', detail: 'The server or the network may be down, or you may have to reload and sign in. This page may show old data.', uncertain: changes }, 0);
   }
+}
+
+// call makes a request. changes says that it is no mere question, so that a lost answer leaves its effect open.
+async function call(method, path, options) {
+  const { changes, revive } = options;
+  const { answer, text } = await timed(limitOf(method, path, changes), !changes && path.split('?')[0], (timeUp) => exchange(method, path, options, timeUp));
   noteToken(answer);
-  const text = await answer.text();
   let value = null;
   try { value = text ? JSON.parse(text, revive) : null; } catch { /* a proxy's page */ }
   const ledAway = answer.redirected && !new URL(answer.url).pathname.includes('/api/v1/');
   const looksOurs = answer.ok ? !text || value !== null : value?.title;
-  if (ledAway || !looksOurs) throw new Problem(foreignProblem(answer, writes), answer.status);
+  if (ledAway || !looksOurs) throw new Problem(foreignProblem(answer, method !== 'GET'), answer.status);
   if (!answer.ok) throw new Problem(value, answer.status);
+  noteAnswer();
   return value;
 }
 
@@ -60,12 +85,18 @@ export const get = async (path, signal) => {
   return value;
 };
 
+// getCurrent reads what decides about a change. It has all that a colleague has done, also through another node.
+export const getCurrent = (path) => call('GET', `${path}?sync=true`, {});
+
+// compute posts a question that changes nothing.
+export const compute = (path, body, headers) => call('POST', path, { body, headers });
+
 // getExact reads what is sent back later. A number such as math.MaxInt keeps its digits.
 const keepDigits = (_, value, context) => (Number.isInteger(value) && !Number.isSafeInteger(value) && context ? JSON.rawJSON(context.source) : value);
 export const getExact = (path) => call('GET', path, { revive: keepDigits });
 
 // write is the way of every change. It asks the user before one that raises the feature level.
-export const write = (method, path, body, headers) => keepingLevel((keep) => call(method, path, { body, headers: { ...headers, ...keep } }));
+export const write = (method, path, body, headers) => keepingLevel((keep) => call(method, path, { body, changes: true, headers: { ...headers, ...keep } }));
 export const post = (path, body, headers) => write('POST', path, body, headers);
 
 export function query(params) {
@@ -90,10 +121,12 @@ export async function most(path, params, limit, signal) {
   return { items, more: Boolean(cursor), first };
 }
 
-let allowed = new Set();
+let allowed = new Set(); let actor;
 export async function session() {
   const who = await get('/session');
   allowed = new Set(who.actions);
+  ({ actor } = who);
   return who;
 }
 export const may = (action) => allowed.has(action);
+export const isColleague = (name) => Boolean(name) && name !== actor;

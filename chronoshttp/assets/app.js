@@ -1,12 +1,13 @@
 // The frame: which page is shown, how it is kept up to date, the theme.
 
-import { failure, h, setNow, setText, swap } from './dom.js';
+import { failure, h, now, setNow, setText, swap } from './dom.js';
 import { forward } from './address.js';
 import { get, session } from './api.js';
 import { isolated } from './bidi.js';
+import { longestWait, watchContact } from './contact.js';
 import { connect } from './live.js';
 import { toast } from './dialog.js';
-import { noteStale } from './stale.js';
+import { noteStale, noteUnanswered } from './stale.js';
 import { overviewPage } from './overview.js';
 import { kindPage } from './kind.js';
 import { allKindsPage } from './all_kinds.js';
@@ -26,6 +27,7 @@ const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePa
 
 let current = { update: async () => {} };
 let turn = 0;
+let readAt = null; // when the current page has last read all that it shows
 
 // decoded takes a part of an address as it is, if a person has typed a bare percent sign.
 function decoded(part) {
@@ -57,6 +59,7 @@ async function show(focus) {
   }
   const next = page(id);
   current = next;
+  readAt = null;
   document.title = isolated(`${next.title} · Chronos`);
   main.replaceChildren(next.node);
   if (focus) { main.focus({ preventScroll: true }); scrollTo(0, 0); }
@@ -68,24 +71,51 @@ async function show(focus) {
 // refresh reads again what the page shows. Events come in bursts: there is at most one
 // read at a time, and one a second. If a read takes long, because there are many jobs, the
 // next one waits ten times as long, so that an open page takes little of the server.
-let reading = null; let again = false; let next = 0;
+let reading = null; let began = 0; let again = false; let next = 0;
+const retryAfter = 2000;
 async function refresh() {
   if (reading === current) { again = true; return; }
-  const page = current; const began = Date.now();
+  const page = current; let mayPass = false;
   reading = page; // a new page does not wait for the read of the one before
+  began = Date.now();
   try {
     await page.update();
-    if (page === current) page.error?.replaceChildren();
+    if (page === current) {
+      page.error?.replaceChildren();
+      readAt = new Date(now()).toISOString();
+    }
   } catch (error) {
+    ({ mayPass } = error);
     if (page === current) {
       if (page.error) swap(page.error, failure(error, refresh));
       else toast(error.message, 'failed');
     }
   }
   if (page !== current) return;
-  next = Date.now() + Math.min(10_000, Math.max(1000, 10 * (Date.now() - began)));
+  next = Date.now() + (mayPass ? retryAfter : Math.min(10_000, Math.max(1000, 10 * (Date.now() - began))));
   reading = null;
-  if (again) { again = false; soon(); }
+  markContact();
+  if (again || mayPass) { again = false; soon(); }
+}
+
+const overdueAfter = 6000; // of a refresh
+let lostBecause = null; let streamState = 'connecting'; let marked = '';
+
+// markContact says whether the page is current. A page with a verdict has the function doubt, which takes that back.
+function markContact() {
+  const isOverdue = readAt && reading === current && Date.now() - began > overdueAfter && longestWait() > 1000; // and not held up by a pressed button
+  const why = lostBecause || (isOverdue ? 'The server is slow to answer' : '');
+  const mark = why && `${why} ${readAt}`;
+  if (mark !== marked) {
+    marked = mark;
+    noteUnanswered(why, readAt);
+    if (why) current.doubt?.();
+  }
+  const live = document.getElementById('live'); const state = lostBecause ? 'reconnecting' : streamState;
+  if (live.dataset.state === state) return;
+  live.dataset.state = state;
+  live.title = state === 'polling' ? whyPolling : '';
+  setText(document.getElementById('live-text'), state);
 }
 
 let planned;
@@ -115,32 +145,43 @@ function noted(status) {
 
 const whyPolling = 'No events arrive, so the page asks every five seconds. For live updates, exempt api/v1/events from each middleware or proxy that buffers responses, such as a timeout.';
 
+// introduce reads who asks, and reports whether it could. It waits for a server that is away.
+async function introduce() {
+  for (;;) {
+    try {
+      const who = await session();
+      setNow(who.now);
+      setText(document.getElementById('who'), who.actor ? `${who.actor} on ${who.node}` : who.node);
+      noted(await get('/cluster'));
+      return true;
+    } catch (error) {
+      main.replaceChildren(h('h1', null, 'Chronos'), failure(error, () => location.reload()));
+      if (!error.mayPass) return false;
+      await new Promise((go) => { setTimeout(go, retryAfter); });
+    }
+  }
+}
+
 async function start() {
   document.getElementById('unstarted').remove();
   theme();
   document.getElementById('skip').addEventListener('click', (e) => { e.preventDefault(); main.focus(); });
-  try {
-    const who = await session();
-    setNow(who.now);
-    setText(document.getElementById('who'), who.actor ? `${who.actor} on ${who.node}` : who.node);
-    noted(await get('/cluster'));
-  } catch (error) {
-    main.replaceChildren(h('h1', null, 'Chronos'), failure(error, () => location.reload()));
-    return;
-  }
+  if (!await introduce()) return;
   addEventListener('hashchange', () => show(true));
-  connect({
+  const reconnect = connect({
     onEvent: soon,
     onReset: () => { toast('Some events were missed. The page reads everything again.'); soon(); },
     onStatus: (status) => { noted(status); soon(); },
-    onState: (state) => {
-      const live = document.getElementById('live');
-      if (live.dataset.state === state) return;
-      live.dataset.state = state;
-      live.title = state === 'polling' ? whyPolling : '';
-      setText(document.getElementById('live-text'), state);
-    },
+    onState: (state) => { streamState = state; markContact(); },
   });
+  watchContact(async () => noted(await get('/cluster')), (why) => {
+    lostBecause = why;
+    markContact();
+    if (why) return;
+    reconnect();
+    refresh();
+  });
+  setInterval(markContact, 1000);
   setInterval(() => { if (!document.hidden) soon(); }, 30_000); // the next due times move on without events
   await show(false);
 }

@@ -1,11 +1,13 @@
 // Redrives, dismisses, retries or cancels all executions that a filter selects: one question that names their number, then progress.
 
 import { count, h, leftOutStatuses, path, plural, setText, swap } from './dom.js';
-import { get, most, post, query } from './api.js';
-import { ask, toast } from './dialog.js';
+import { get, isColleague, most, post, query } from './api.js';
+import { ask } from './dialog.js';
+import { noteField } from './fields.js';
 import { notSearchedText } from './payload_search.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { countNeverRan, expiredText, failedStepsField } from './risks.js';
+import { lastingToast } from './toast.js';
 
 const upTo = 10_000_000; // the most that the API counts
 const idsAtMost = 10_000; // that are canceled one by one
@@ -78,7 +80,7 @@ async function cancelEach(ids, changed) {
     while (next < ids.length && !failure) {
       try {
         const x = await post(`/executions/${path(ids[next++])}:cancel`);
-        if (!x.final || x.status === 'canceled') changed.count++;
+        if ((!x.final || x.status === 'canceled') && !isColleague(x.canceled_by)) changed.count++;
       } catch (error) {
         if (error.status !== 404) failure ??= error;
       }
@@ -149,7 +151,8 @@ async function optionsOf(action, selection, total, phases) {
 export function bulkBar(after) {
   const node = h('div', { id: 'bulk', role: 'status' });
   const say = (kind, ...children) => swap(node, h('div', { class: `notice ${kind}` }, children));
-  let busy = false;
+  const conclude = (kind, ...parts) => (node.isConnected ? say(kind, parts) : lastingToast(h('p', null, parts), kind)); // the user may have left the page
+  let busy = false; let hasSent = false;
 
   async function confirmAndRun({ action, selection: open, noun, words, payloadsHidden }) {
     const how = howOf(action, open);
@@ -167,7 +170,7 @@ export function bulkBar(after) {
     const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
       title: question(total, noun), text: [which, payloadsHidden && h('strong', null, notSearchedText), how.text, ...options.remarks].filter(Boolean), confirm, danger: how.danger, dismiss: 'Close',
-      choices: options.choices, fields: ids ? [] : [...options.fields, { name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
+      choices: options.choices, fields: ids ? [] : [...options.fields, noteField], act: (values) => values,
     });
     if (!yes) return;
     const { count: chosen, failed_steps: failedSteps, withExpired, ...filter } = options.chosen(yes);
@@ -178,6 +181,7 @@ export function bulkBar(after) {
   async function run(action, selection, { ids, total, note, failedSteps, withExpired, payloadsHidden }) {
     const how = howOf(action, selection);
     const soFar = { count: 0 };
+    hasSent = true;
     const isCountable = ids || !selection.payload; // each count would search the payloads again
     const stop = showProgress(how, total, isCountable && (async () => (ids ? soFar.count : total - await countOf(selection, action))));
     const changed = await (ids ? cancelEach(ids, soFar) : changeAll(action, { ...selection, limit: total, note, failed_steps: failedSteps }, withExpired)).finally(stop);
@@ -185,9 +189,8 @@ export function bulkBar(after) {
     if (node.isConnected) await after(); // the list must not contradict the message
     const isPartial = payloadsHidden || changed.payloads_hidden;
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, how.unit)}.${isPartial ? ` ${notSearchedText}` : ''}`;
-    if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);
-    else say(isPartial ? 'warn' : 'good', text, action === 'redrive' && ' Any that fail are listed under “Failed”.');
-    if (!node.isConnected) toast(text);
+    if (changed.count < total) conclude('warn', `${text} The others stay as they are: ${how.rest}.`);
+    else conclude(isPartial ? 'warn' : 'good', text, action === 'redrive' && ' Any that fail are listed under “Failed”.');
   }
 
   // showProgress asks countDone while the call runs, if there is one. It returns the function that stops it.
@@ -214,13 +217,13 @@ export function bulkBar(after) {
 
   async function start(request) {
     if (busy) return;
-    busy = true;
+    busy = true; hasSent = false;
     try {
       await confirmAndRun(request);
     } catch (error) {
-      const partly = error.uncertain || !error.status || error.status >= 500;
+      const partly = hasSent && (error.uncertain || error.mayPass);
       const text = `${error.detail || error.message}${partly ? ' Some may have been changed; the list shows what is left.' : ''}`;
-      if (node.isConnected) say(error.code === 'raises-level' ? 'warn' : 'failed', text); else toast(text, 'failed');
+      conclude(error.code === 'raises-level' ? 'warn' : 'failed', text);
       if (node.isConnected) after();
     }
     busy = false;

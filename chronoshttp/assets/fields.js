@@ -1,6 +1,9 @@
 // The fields of forms: a label, a control, a hint, and the place for an error.
 
 import { clock, day, h, setText } from './dom.js';
+import { problemText } from './toast.js';
+
+export const noteField = { name: 'note', label: 'Reason (optional, kept in the history)' };
 
 let count = 0;
 
@@ -56,7 +59,7 @@ export function placeErrors(problem, fields) {
 export function showProblem(problem, fields, place) {
   const first = placeErrors(problem, fields);
   if (!first) {
-    setText(place, [problem.title, problem.detail || problem.message].filter(Boolean).join(': ') + (problem.uncertain ? ' It may have taken effect anyway.' : ''));
+    setText(place, problemText(problem));
     return;
   }
   first.node.closest('details')?.setAttribute('open', '');

@@ -1,12 +1,14 @@
 // The ways to the form of a job, and deleting one.
 
 import { h, path, plural } from './dom.js';
-import { may, query, write } from './api.js';
+import { getCurrent, may, query, write } from './api.js';
 import { backfill, canBackfill } from './backfill.js';
 import { ownerLabel } from './definition.js';
 import { toast } from './dialog.js';
 import { field, Mistake } from './fields.js';
 import { formDialog } from './form_dialog.js';
+import { newKey } from './item.js';
+import { Objection } from './modal.js';
 import { phasesText, readPhases } from './phases.js';
 import { schedulesText } from './status.js';
 
@@ -18,21 +20,29 @@ export function declaredNotice(job, effect) {
     h('p', null, 'The code declares this job (', h('code', null, 'Declare'), ', owner ', h('code', null, owner), '). For a lasting change, change the code. To stop the job until then, pause it.'));
 }
 
+const lossesOf = (st) => [st.schedules && `drop ${schedulesText(st)} for good`, st.triggers && `cancel ${plural(st.triggers, 'trigger')} for later`].filter(Boolean).join(', and ');
+
 async function remove(job) {
   const st = job.state;
-  const phases = await readPhases({ job: job.id }).catch((problem) => toast(problem.message, 'failed'));
+  const phases = await readPhases({ job: job.id }).catch((problem) => { toast(problem.message, 'failed'); });
   if (!phases) return null;
-  const losses = [st.schedules && `drop ${schedulesText(st)} for good`, st.triggers && `cancel ${plural(st.triggers, 'trigger')} for later`].filter(Boolean).join(', and ');
+  const losses = lossesOf(st);
   const drop = field({ name: 'drop_triggers', type: 'checkbox', label: `Also ${losses || 'cancel the triggers that wait, and drop any schedules of groups'}` });
   drop.node.hidden = !losses;
-  const act = () => write('DELETE', `/jobs/${path(job.id)}${query({ drop_triggers: drop.value && 'true' })}`, undefined, { 'If-Match': `"${job.version}"` }).catch((problem) => {
+  const headers = { 'If-Match': `"${job.version}"`, 'Chronos-Request-Id': newKey() }; // the ID gives a repeat the first answer
+  async function check() {
+    if (!drop.value || !losses) return;
+    const { state = st } = await getCurrent(`/jobs/${path(job.id)}`).catch((problem) => { if (problem.status !== 404) throw problem; return {}; });
+    if (state.triggers > st.triggers || state.schedules > (st.schedules ?? 0)) throw new Objection(`More has come meanwhile. This would ${lossesOf(state)}.`, 'Delete anyway');
+  }
+  const act = () => write('DELETE', `/jobs/${path(job.id)}${query({ drop_triggers: drop.value && 'true' })}`, undefined, headers).catch((problem) => {
     if (problem.status === 412) throw new Error('Somebody has changed or deleted the job meanwhile. Close this, and look at it again.');
     if (problem.code !== 'conflict' || drop.value) throw problem;
     drop.node.hidden = false; // the count leaves out triggers that are due, or have just come
     throw new Mistake([{ field: drop.name, detail: `${st.schedules ? 'Groups have schedules' : 'Triggers wait'}, so the job can only be deleted together with them.` }]);
   });
   const done = await formDialog({
-    name: 'delete', title: `Delete ${job.id}?`, danger: true, confirm: 'Delete job', fields: [drop], act,
+    name: 'delete', title: `Delete ${job.id}?`, danger: true, confirm: 'Delete job', fields: [drop], check, act,
     body: [
       h('p', null, 'It does not run again. Its history and versions stay until their retention ends.'),
       phases.count > 0 && h('p', { class: 'strong' }, `This cancels ${plural(phases.count, 'unfinished execution')}: ${phasesText(phases)}`),

@@ -3,11 +3,14 @@
 
 import { h, path, plural, setText, swap, when } from './dom.js';
 import { get, getExact, may, write } from './api.js';
-import { toast } from './dialog.js';
 import { differences, groups, keptSecret, notInForm, valueAt, withValue } from './definition.js';
 import { field, Mistake, showProblem } from './fields.js';
+import { newKey } from './item.js';
 import { declaredNotice } from './job_actions.js';
+import { anywayButton } from './modal.js';
+import { checkPayload } from './payload_check.js';
 import { schedulePreview } from './schedule_preview.js';
+import { reportLate, toast } from './toast.js';
 
 const jobHref = (id) => `#/jobs/${encodeURIComponent(id)}`;
 const blank = { version: 0, definition: {} };
@@ -67,6 +70,7 @@ function jobForm(id, first, firstStatus) {
   let status = firstStatus;
   let newer = null; // another version that is stored by now
   let saving = false;
+  let unanswered = false; // a save may have taken effect
 
   const by = Object.fromEntries(Object.entries(groups).map(([name, list]) => [name, list.map(setting)]));
   const settings = Object.values(by).flat(); // in the order of the page
@@ -150,7 +154,7 @@ function jobForm(id, first, firstStatus) {
     };
     swap(conflict, h('div', { class: 'notice warn' },
       h('p', { class: 'strong' }, job.version ? [`${job.state.actor || 'Somebody'} saved version ${job.version} while you were editing, `, when(job.state.updated_at, false)] : 'This job was deleted while you were editing'),
-      h('p', null, fields.length > 0 && `It changes: ${fields.join(', ')}. `, 'Your changes are still here, and not saved.'),
+      h('p', null, fields.length > 0 && `It changes: ${fields.join(', ')}. `, unanswered ? 'This may be your own save, whose answer was lost. Save again to find out.' : 'Your changes are still here, and not saved.'),
       h('button', { type: 'button', on: { click: goOn } }, job.version ? `Continue with version ${job.version} and my changes` : 'Continue, to create it again')));
   }
 
@@ -160,11 +164,17 @@ function jobForm(id, first, firstStatus) {
     if (!job.version || job.version > (newer || base).version) noteStored(job);
   }
 
-  async function put() {
+  async function put(overruled) {
     const condition = base.version ? { 'If-Match': `"${base.version}"` } : { 'If-None-Match': '*' };
-    const job = await write('PUT', `/jobs/${path(jobID())}`, { definition: definition(), note: note.value || undefined }, condition);
-    toast(!base.version ? `Created ${job.id}` : job.version === base.version ? 'Nothing has changed' : `Saved version ${job.version} of ${job.id}`);
-    if (node.isConnected) location.hash = jobHref(job.id);
+    const d = definition(); const saved = jobID();
+    if (!overruled && [target, handler, payload].some((f) => f.value !== f.stored)) await checkPayload(saved, d.payload, { handler: d.handler ?? '', anyway: 'Save anyway' });
+    if (!node.isConnected) return; // the user has left before anything was sent
+    const job = await write('PUT', `/jobs/${path(saved)}`, { definition: d, note: note.value || undefined }, { ...condition, 'Chronos-Request-Id': newKey() }).catch((problem) => {
+      if (!problem.unchanged || !(id || unanswered)) throw problem;
+      return null; // as after a lost answer
+    });
+    toast(!job ? `${saved} is already saved like this` : !base.version ? `Created ${saved}` : job.version === base.version ? 'Nothing has changed' : `Saved version ${job.version} of ${saved}`);
+    if (node.isConnected) location.hash = jobHref(saved);
   }
 
   async function explain(problem) {
@@ -173,32 +183,37 @@ function jobForm(id, first, firstStatus) {
       const button = conflict.querySelector('button');
       if (button) { button.focus(); return; }
     }
-    showProblem(problem.status === 412 && !id ? new Mistake([{ field: 'id', detail: 'is taken by another job' }]) : problem, all, wrong);
+    showProblem(problem.status === 412 && !id ? new Mistake([{ field: 'id', detail: unanswered ? 'is taken, perhaps by your own request whose answer was lost' : 'is taken by another job' }]) : problem, all, wrong);
+    anyway.offer(problem);
+    problem.pointAt?.({ payload: payload.input });
   }
 
-  async function submit(e) {
-    e.preventDefault();
+  async function submit(overruled) {
     if (saving) return;
     saving = true; // and after a success it stays so: the new version is the user's own
     setText(wrong, '');
+    anyway.offer(null);
     for (const f of all) f.complain('');
     try {
-      await put();
+      await put(overruled);
     } catch (problem) {
       saving = false;
-      await explain(problem);
+      unanswered ||= problem.uncertain;
+      if (node.isConnected) await explain(problem); else if (!problem.anyway) reportLate(`Saving ${jobID()}`, problem);
     }
   }
 
   const save = h('button', { type: 'submit', class: 'primary', id: 'save' }, id ? 'Save' : 'Create job');
-  const node = h('form', { novalidate: true, on: { submit, input: redraw, change: advise } }, conflict, notices,
+  const anyway = anywayButton(() => submit(true));
+  const on = { submit: (e) => { e.preventDefault(); submit(false); }, input: () => { anyway.offer(null); redraw(); }, change: advise };
+  const node = h('form', { novalidate: true, on }, conflict, notices,
     part('Job', 'How people find it.', !id && name.node, nodes(by.about)),
     part('When it runs', 'A cron expression, or @every 90s. Without CRON_TZ= before it, times are UTC.', schedule.node, preview.node, nodes(by.timing)),
     part('What it does', 'Each run calls a function or a URL.', target.node, Object.values(targets), handlers, payload.node),
     part('If it fails', 'By default, it is not tried again.', nodes(by.failure)),
     h('details', { class: 'card' }, h('summary', null, 'More settings', h('span', { class: 'hint' }, 'Labels, other jobs, priority, limits')), h('div', { class: 'part' }, h('div'), h('div', { class: 'fields' }, nodes(by.more)))),
     part('History', 'Each save is a version that you can go back to.', note.node, kept),
-    h('div', { class: 'savebar' }, h('div', null, summary, wrong), h('div', { class: 'buttons' }, h('a', { class: 'button', href: id ? jobHref(id) : '#/jobs' }, 'Cancel'), save)));
+    h('div', { class: 'savebar' }, h('div', null, summary, wrong), h('div', { class: 'buttons' }, h('a', { class: 'button', href: id ? jobHref(id) : '#/jobs' }, 'Cancel'), anyway.node, save)));
   for (const f of [name, schedule]) f.input.addEventListener('input', preview.update);
   takeOver(first);
   return { node, refresh };

@@ -4,7 +4,8 @@ import { chip, complainIn, count, empty, executionsHref, h, jobLink, plural, set
 import { pageParams, setPageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
-import { actOnAll, jobButtons } from './actions.js';
+import { jobButtons } from './actions.js';
+import { actOnAll } from './several_jobs.js';
 import { ownerLabel } from './definition.js';
 import { about, findingMark, findingsOfPage, isAlarm } from './findings.js';
 import { urgentOfJob } from './job_alarms.js';
@@ -94,7 +95,7 @@ export function jobsPage() {
     swap(found, !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`);
     folds.hidden = !jobs.folded.length;
     swap(folds, !folds.hidden && foldedTable(jobs.folded, findings));
-    selection.show(jobs.items.map((job) => job.id));
+    selection.show(jobs.items);
     if (!jobs.items.length && (jobs.folded.length || search.hasMatches())) { swap(list); return; }
     if (!jobs.items.length) {
       const filtered = search.text() || kind || view[0] || label.value;
@@ -136,9 +137,9 @@ const foldedTable = (kinds, findings) => table('Handlers with many jobs', ['Hand
 function selectionBar(after) {
   const selected = new Set(); let shown = [];
   const actions = [['trigger', 'Run now'], ['pause', 'Pause'], ['resume', 'Resume']].filter(([action]) => may(action));
-  const all = h('input', { type: 'checkbox', id: 'select-all', on: { change: () => { selected.clear(); if (all.checked) shown.forEach((id) => selected.add(id)); tick(); mark(); } } });
+  const all = h('input', { type: 'checkbox', id: 'select-all', on: { change: () => { selected.clear(); if (all.checked) shown.forEach((job) => selected.add(job.id)); tick(); mark(); } } });
   const count = h('span', { role: 'status' });
-  const act = (action) => async () => { if (await actOnAll(action, [...selected])) selected.clear(); after(); };
+  const act = (action) => async () => { if (await actOnAll(action, shown.filter((job) => selected.has(job.id)))) selected.clear(); after(); };
   const buttons = h('span', { class: 'buttons' }, actions.map(([action, text]) => h('button', { type: 'button', 'aria-label': `${text} selected jobs`, on: { click: act(action) } }, text)));
   const node = h('div', { class: 'selection', hidden: true }, h('label', { for: 'select-all' }, all, 'Select all'), count, buttons);
 
@@ -153,11 +154,11 @@ function selectionBar(after) {
   }
   return {
     node,
-    show(ids) { // nothing stays selected that cannot be seen
-      shown = ids;
-      const seen = new Set(ids);
+    show(jobs) { // nothing stays selected that cannot be seen
+      shown = jobs;
+      const seen = new Set(jobs.map((job) => job.id));
       for (const id of selected) if (!seen.has(id)) selected.delete(id);
-      node.hidden = !actions.length || !ids.length;
+      node.hidden = !actions.length || !jobs.length;
       mark();
     },
     box: (id) => actions.length > 0 && h('input', {

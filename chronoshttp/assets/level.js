@@ -7,7 +7,7 @@ let question = null; // requests that run side by side share one
 
 function mayRaise({ from, to, cause }) {
   question ||= formDialog({
-    name: 'level', title: 'Give up the way back to the previous release?', danger: true, confirm: 'Give up the way back', dismiss: 'Keep the way back', act: () => true,
+    name: 'level', above: true, title: 'Give up the way back to the previous release?', danger: true, confirm: 'Give up the way back', dismiss: 'Keep the way back', act: () => true,
     body: [
       h('p', null, 'For seven days after an upgrade, the previous release can still open the data. This change ends that now, for all nodes.'),
       h('p', { class: 'notice warn' }, h('code', null, cause), ` raises the feature level from ${from} to ${to}. That cannot be undone: a release that does not know level ${to} then needs a backup from before.`),

@@ -2,6 +2,7 @@
 // cannot stream or a proxy holds them back, the page asks every few seconds instead.
 
 import { address, get, query } from './api.js';
+import { noteEvent } from './contact.js';
 
 const silence = 45_000; // three beats of the default
 const firstEvent = 5000; // a stream sends the status within a second
@@ -9,6 +10,7 @@ const pollEvery = 5000;
 const kinds = ['job.put', 'job.deleted', 'job.paused', 'job.resumed', 'job.overdue', 'execution.created', 'execution.assigned',
   'execution.retrying', 'execution.ended', 'execution.withdrawn'];
 
+// connect returns a function that replaces the stream, for when it may hang.
 export function connect({ onEvent, onStatus, onReset, onState }) {
   let source = null; let last = ''; let wait = 1000;
   let timer; // gives up a silent stream, or opens the next
@@ -32,6 +34,7 @@ export function connect({ onEvent, onStatus, onReset, onState }) {
     const listen = (kind, then) => source.addEventListener(kind, (e) => {
       last = e.lastEventId || last;
       wait = 1000;
+      noteEvent();
       after(silence, () => lost(0));
       stopPolling();
       onState('live');
@@ -76,4 +79,5 @@ export function connect({ onEvent, onStatus, onReset, onState }) {
   });
   addEventListener('online', open);
   open();
+  return open;
 }

@@ -1,10 +1,11 @@
 // Giving a trigger that waits another time.
 
 import { absolute, h, now, path, relative, setText } from './dom.js';
-import { may, post } from './api.js';
+import { getCurrent, may, post } from './api.js';
 import { toast } from './dialog.js';
 import { field, fullTime, localText, shortcuts, timeOf, zone } from './fields.js';
 import { formDialog } from './form_dialog.js';
+import { Objection } from './modal.js';
 
 const canMove = (x) => x.origin === 'trigger' && !x.final && x.attempt === 0 && Boolean(x.at || x.group);
 
@@ -21,9 +22,15 @@ async function move(x) {
   time.input.addEventListener('input', say);
   say();
   // The field has no seconds, so a time that is left alone is sent as it is stored.
-  const act = () => post(`/executions/${path(x.id)}:move`, { at: time.value === localText(old) ? x.at || x.due : timeOf(time) });
+  const wanted = () => (time.value === localText(old) ? x.at || x.due : timeOf(time));
+  const act = () => post(`/executions/${path(x.id)}:move`, { at: wanted() });
+  async function check() {
+    const known = [old.getTime(), Date.parse(wanted())]; // the latter after a lost answer
+    const current = await getCurrent(`/executions/${path(x.id)}`); const at = new Date(current.at || current.due);
+    if (canMove(current) && !known.includes(at.getTime())) throw new Objection(`Its time was changed to ${absolute(at)} meanwhile.`, 'Change it anyway');
+  }
   const done = await formDialog({
-    name: 'move', title: `Change the time of this execution of ${x.job}?`, confirm: 'Change time', fields: [time], act,
+    name: 'move', title: `Change the time of this execution of ${x.job}?`, confirm: 'Change time', fields: [time], check, act,
     body: [
       h('p', null, x.group ? ['The trigger for ', h('code', null, x.group)] : x.key ? ['The trigger ', h('code', null, x.key)] : 'It', ' is set for ', fullTime(old.toISOString()), '. It keeps its ID and its payload.'),
       time.node, shortcuts(time, [['Now', from(now, 0)], ['An hour later', from(later, 60)], ['24 hours later', from(later, 1440)]]), effect,

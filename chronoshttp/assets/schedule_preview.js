@@ -1,7 +1,7 @@
 // What the text in a field for a schedule means, while it is typed.
 
 import { h, swap, when } from './dom.js';
-import { post, query } from './api.js';
+import { compute, query } from './api.js';
 import { fullTime, latest, shortcuts, zone } from './fields.js';
 
 // schedulePreview returns the element, and a function that brings it up to date. job returns the ID,
@@ -40,6 +40,6 @@ export function schedulePreview(f, job) {
     swap(more);
   }
 
-  const read = async () => f.value.trim() && post(`/schedules:preview${query({ job: job().id, group: job().group, drop: job().drop })}`, { schedule: f.value.trim() });
+  const read = async () => f.value.trim() && compute(`/schedules:preview${query({ job: job().id, group: job().group, drop: job().drop })}`, { schedule: f.value.trim() });
   return { node, update: latest(read, show, fail) };
 }

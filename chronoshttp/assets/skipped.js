@@ -3,6 +3,7 @@
 import { executionHref, executionsHref, h, plural } from './dom.js';
 import { get, query } from './api.js';
 import { expiredText } from './risks.js';
+import { lastingToast } from './toast.js';
 
 // countExpired counts the skipped runs that have expired. If that fails, the question before a redrive still counts them.
 async function countExpired({ id, definition, skipped: s }, group) {
@@ -22,7 +23,6 @@ export async function showSkipped(jobs, group) {
         s.excused_ids.map((record) => h('span', null, ' ', h('a', { href: executionHref(record) }, record)))));
   }
   const lines = await Promise.all(jobs.filter((job) => job.skipped).map(line));
-  const node = h('div', { class: 'toast warn after-pause' }, lines, h('button', { type: 'button', class: 'small', on: { click: () => node.remove() } }, 'Close'));
+  const node = lines.length > 0 && lastingToast(lines, 'warn after-pause');
   function follow() { if (lines.length === 1) node.remove(); }
-  if (lines.length) document.getElementById('toasts').append(node);
 }

@@ -1,7 +1,7 @@
 // What is due in the week ahead, hour by hour.
 
 import { at, clock, count, day, empty, failure, h, jobLink, now, plural, section, swap, table } from './dom.js';
-import { post } from './api.js';
+import { compute } from './api.js';
 import { onResize, wide } from './charts.js';
 
 const most = 20; // rows of a table
@@ -31,7 +31,7 @@ export function weekView() {
     clearTimeout(timer);
     failed = undefined; nextRead = Infinity;
     if (card.hidden) swap(note, 'Counting the due times of the week…');
-    const sim = await post('/simulate', body).catch((e) => {
+    const sim = await compute('/simulate', body).catch((e) => {
       if (mine === turn) failed = Object.assign(e, { retry: change });
       if (card.hidden) swap(note);
       throw e;
