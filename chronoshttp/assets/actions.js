@@ -86,7 +86,7 @@ async function objectIfChanged(seen, how, anyway) {
   if (how !== 'redrive' && how !== 'dismiss') return;
   const x = await getCurrent(`/executions/${path(seen.id)}`);
   if (!actionsOf(x).includes(how)) return; // the call says why it cannot be done
-  if (x.attempt !== seen.attempt) throw new Objection(`It has run again meanwhile, and is ${statusText(x)}${x.error ? `: ${x.error}` : '.'}`, anyway);
+  if (x.attempt !== seen.attempt) throw new Objection(`It has run again meanwhile, without success: ${x.error || statusText(x)}`, anyway);
   if (x.dismissed && !seen.dismissed) throw new Objection(`${x.dismissed_by || 'Somebody'} has dismissed it meanwhile, and may have done its work by hand.`, anyway);
 }
 
@@ -96,10 +96,10 @@ function outcomeOf(how, before, x) {
   if (how === 'redrive' || how === 'retry') {
     const isStuck = (x.final && x.status !== 'succeeded') || x.waiting === 'paused' || x.missing;
     const said = how === 'retry' ? 'Due now:' : neverRan(before) ? 'Started:' : 'Started again:';
-    return isStuck ? [`Asked to run ${x.id}, but it is ${statusText(x)}`, 'warn'] : [`${said} ${x.id}`];
+    return isStuck ? [`Asked to run ${x.id}. Its state: ${statusText(x)}`, 'warn'] : [`${said} ${x.id}`];
   }
   if (!x.final) return [`Canceling ${x.id}`];
-  if (!['canceled', 'terminated'].includes(x.status) || x.reason !== 'request') return [`Too late: ${x.id} had already ended as ${statusText(x)}`, 'warn'];
+  if (!['canceled', 'terminated'].includes(x.status) || x.reason !== 'request') return [`Too late: ${x.id} has ended as ${statusText(x)}`, 'warn'];
   if (isColleague(x.canceled_by)) return [`${x.canceled_by} has already ${x.status} ${x.id}`, 'warn'];
   return [`${x.status === 'canceled' ? 'Canceled' : 'Terminated'} ${x.id}`];
 }
@@ -110,7 +110,7 @@ export async function end(shown, how, { remark, label, failedSteps } = {}) {
   const x = how === 'redrive' ? await withRisks(shown) : shown;
   const [title, text, confirm, dismiss] = how === 'redrive' && neverRan(x) ? lateRun(x) : ends[how];
   const fields = how === 'redrive' && x.has_checkpoint ? redriveFields(x, failedSteps) : [];
-  const act = (v) => post(`/executions/${path(x.id)}:${how}`, redriveBody(v));
+  const act = (v) => post(`/executions/${path(x.id)}:${how}`, redriveBody(v), {}, how === 'redrive' && x.count > 1);
   const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
   const expired = how === 'redrive' && x.expired && h('strong', null, 'It has expired. It will run although its job allows no work that late.');
   const dismissed = how === 'redrive' && x.dismissed && `${x.dismissed_by || 'Somebody'} has dismissed it, and may have done its work by hand.`;

@@ -34,11 +34,11 @@ export function address(path) {
 }
 
 // limitOf returns how long a request may take. Some take as long as there are executions to read or to change.
-function limitOf(method, path, changes) {
-  if (/[?&]payload=/.test(path)) return limits.none;
+function limitOf(method, path, { changes, isLong }) {
+  if (isLong || /[?&]payload=/.test(path)) return limits.none;
   if (!changes) return /^\/(executions[:?]|groups:jobs|search|simulate)|:backfill$/.test(path) ? limits.scan : limits.read;
-  const isLong = method === 'DELETE' || /^\/executions:|:(backfill|cancel-backfill|cancel-group|end-group|redrive)(\?|$)/.test(path);
-  return isLong ? limits.none : limits.write;
+  const isBulk = method === 'DELETE' || /^\/executions:|:(backfill|cancel-backfill|cancel-group|end-group)(\?|$)/.test(path);
+  return isBulk ? limits.none : limits.write;
 }
 
 let clockAhead; // how far the cluster's clock is ahead of this one
@@ -66,7 +66,7 @@ async function exchange(method, path, { body, headers, signal, changes }, timeUp
 // call makes a request. changes says that it is no mere question, so that a lost answer leaves its effect open.
 async function call(method, path, options) {
   const { changes, revive } = options;
-  const { answer, text } = await timed(limitOf(method, path, changes), !changes && path.split('?')[0], (timeUp) => exchange(method, path, options, timeUp));
+  const { answer, text } = await timed(limitOf(method, path, options), !changes && path.split('?')[0], (timeUp) => exchange(method, path, options, timeUp));
   noteToken(answer);
   let value = null;
   try { value = text ? JSON.parse(text, revive) : null; } catch { /* a proxy's page */ }
@@ -95,9 +95,9 @@ export const compute = (path, body, headers) => call('POST', path, { body, heade
 const keepDigits = (_, value, context) => (Number.isInteger(value) && !Number.isSafeInteger(value) && context ? JSON.rawJSON(context.source) : value);
 export const getExact = (path) => call('GET', path, { revive: keepDigits });
 
-// write is the way of every change. It asks the user before one that raises the feature level.
-export const write = (method, path, body, headers) => keepingLevel((keep) => call(method, path, { body, changes: true, headers: { ...headers, ...keep } }));
-export const post = (path, body, headers) => write('POST', path, body, headers);
+// write is the way of every change. It asks the user before one that raises the feature level. isLong lifts its time limit.
+export const write = (method, path, body, headers, isLong) => keepingLevel((keep) => call(method, path, { body, changes: true, isLong, headers: { ...headers, ...keep } }));
+export const post = (path, body, headers, isLong) => write('POST', path, body, headers, isLong);
 
 export function query(params) {
   const q = new URLSearchParams();

@@ -109,8 +109,8 @@ function markContact() {
   if (mark !== marked) {
     marked = mark;
     noteUnanswered(why, readAt);
-    if (why) current.doubt?.();
   }
+  if (why) current.doubt?.();
   const live = document.getElementById('live'); const state = lostBecause ? 'reconnecting' : streamState;
   if (live.dataset.state === state) return;
   live.dataset.state = state;
@@ -133,8 +133,18 @@ function theme() {
   });
 }
 
-let leader;
+const digestOf = (st) => JSON.stringify([st.records, st.attempts, st.overdue, st.ready, st.running, st.disk_full, st.warnings, st.trouble]);
+
+// probe asks an idle server for its status. If that has changed without an event, the stream may hang.
+async function probe() {
+  const before = digest;
+  noted(await get('/cluster'));
+  if (digest !== before) soon();
+}
+
+let leader; let digest;
 function noted(status) {
+  digest = digestOf(status);
   setNow(status.now);
   noteStale(status);
   if (status.clustered && leader !== undefined && leader !== status.leader) {
@@ -174,7 +184,7 @@ async function start() {
     onStatus: (status) => { noted(status); soon(); },
     onState: (state) => { streamState = state; markContact(); },
   });
-  watchContact(async () => noted(await get('/cluster')), (why) => {
+  watchContact(probe, (why) => {
     lostBecause = why;
     markContact();
     if (why) return;

@@ -78,7 +78,7 @@ export function overviewPage() {
 
   const search = h('input', { type: 'search', id: 'find', placeholder: `Find a ${searchable()}`, 'aria-label': `Find a ${searchable()}`, autocomplete: 'off' });
   return {
-    title: 'Overview', error, update, leave: activity.stop, doubt: () => judge(null),
+    title: 'Overview', error, update, leave: activity.stop, doubt: () => verdict.matches('.good, .listed') && judge(null),
     node: h('div', { class: 'overview' },
       h('div', { class: 'head' }, h('div', null, verdict, facts),
         h('form', { role: 'search', on: { submit: (e) => { e.preventDefault(); followSearch(search); } } }, search)),

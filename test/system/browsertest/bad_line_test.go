@@ -94,6 +94,7 @@ func (l *badLine) cut(text string, hangs bool) {
 // delay holds back the answers to requests for a while.
 func (l *badLine) delay(text string, d time.Duration) {
 	l.fault.Store(&fault{text, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		r.Header.Del("Chronos-Deadline") // with shortened limits, a busy machine would miss it
 		answer := httptest.NewRecorder()
 		next.ServeHTTP(answer, r)
 		time.Sleep(d)

@@ -2,6 +2,8 @@ package browsertest
 
 import (
 	"context"
+	"io"
+	"net/http"
 	"testing"
 	"time"
 
@@ -147,10 +149,24 @@ func TestHangingAnswers(t *testing.T) {
 	l.has(".verdict", "All is well")
 	l.wait("document.querySelector('#unanswered').hidden")
 
+	// Only the stream hangs.
+	hangs := make(chan bool, 10)
+	l.fault.Store(&fault{"/events", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		w.Header().Set("Content-Type", "text/event-stream")
+		_, _ = io.WriteString(w, "event: beat\ndata: {}\n\n")
+		w.(http.Flusher).Flush()
+		hangs <- true
+		<-r.Context().Done()
+	}})
+	eval[bool](l.browser, "dispatchEvent(new Event('online'))")
+	<-hangs
+	l.s.put(chronos.Job{ID: "b", Handler: "h"})
+	l.has(".overview .head", "2 jobs")
+
 	// One answer stops halfway for good.
 	l.shorten("{ read: 500, write: 500 }")
 	l.cut("/findings", true)
-	l.s.put(chronos.Job{ID: "b", Handler: "h"})
+	eval[bool](l.browser, "dispatchEvent(new Event('online'))") // the new stream has the page read again
 	l.has(".verdict", "The state is unknown")
 	l.mend()
 	l.has(".verdict", "All is well")
@@ -168,8 +184,7 @@ func TestHangingAnswers(t *testing.T) {
 	l.s.trigger("a", chronos.TriggerRequest{})
 	l.s.reaches(1, chronos.Query{Stage: chronos.StageFailed})
 	l.visit("executions?stage=failed")
-	l.shorten("{ write: 1000 }")
-	l.delay("POST /api/v1/executions:dismiss", 1200*time.Millisecond)
+	l.delay("POST /api/v1/executions:dismiss", 600*time.Millisecond)
 	l.click("#dismiss-all")
 	l.confirm()
 	l.has("#bulk", "Dismissed: 1 of 1")

@@ -122,7 +122,7 @@ func TestTwoOperatorsOnExecutions(t *testing.T) {
 	close(finish)
 	l.s.reaches(1, chronos.Query{Stage: chronos.StageSucceeded})
 	l.confirm()
-	l.says("warn", "had already ended as succeeded")
+	l.says("warn", "has ended as succeeded")
 
 	id = l.s.trigger("waits", chronos.TriggerRequest{At: time.Now().Add(time.Hour)})[0].ID
 	l.button("Change time " + id)
