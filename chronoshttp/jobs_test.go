@@ -62,7 +62,7 @@ func TestCompareAndSwap(t *testing.T) {
 
 		// Where it would be ignored, it is refused.
 		r.call("DELETE", base+"/jobs/job", nil, "If-None-Match", "*").problem(http.StatusBadRequest, codeInvalid, "If-None-Match")
-		r.call("POST", base+"/jobs/job:rollback", `{"version": 1}`, "If-Match", `"1"`).problem(http.StatusBadRequest, codeInvalid, "If-Match")
+		r.call("POST", base+"/jobs/job:resume", nil, "If-Match", `"1"`).problem(http.StatusBadRequest, codeInvalid, "If-Match")
 		r.call("POST", base+"/jobs/job:pause", nil, "Idempotency-Key", "k").problem(http.StatusBadRequest, codeInvalid, "Idempotency-Key")
 	})
 }
