@@ -288,7 +288,7 @@ var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)
 
 // try makes all requests, and returns what the caller has learned.
 func (w *team) try() (learned []string) {
-	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "signalItem": -1, "signalExecution": -1, "retryExecution": -1, "dismissExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
+	place := map[string]int{"GET": -2, "skipRun": -1, "unskipRun": -1, "moveTrigger": -1, "signalItem": -1, "signalExecution": -1, "retryExecution": -1, "dismissExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
 	inOrder := slices.SortedStableFunc(slices.Values(routes), func(a, b route) int {
 		return cmp.Compare(place[a.method]+place[a.name], place[b.method]+place[b.name])
 	})
