@@ -74,7 +74,8 @@ func TestTwoOperatorsOnJobs(t *testing.T) {
 	report.Schedule = chronos.Cron("0 0 1 * *")
 	save("monthly")
 	l.click("#backfill [type=submit]")
-	l.has("#backfill [type=submit]", "Run 12 due times")
+	l.has("#backfill .wrong", "the due times have changed")
+	l.has("#backfill [type=submit]", " due times")
 	l.s.reaches(0, chronos.Query{Job: "report"})
 	l.click(dismissButton)
 
