@@ -4,6 +4,7 @@ import { ask, toast } from './dialog.js';
 import { get, getCurrent, isColleague, may, post, query } from './api.js';
 import { executionHref, failures, h, leftOutStatuses, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
+import { offerToResume } from './dismissed_pauses.js';
 import { noteField } from './fields.js';
 import { declaredNotice } from './job_actions.js';
 import { Objection } from './modal.js';
@@ -171,7 +172,12 @@ const inRow = { retry: 'Retry now', cancel: 'Cancel', terminate: 'Force to end',
 // executionButton is the button for one of actionsOf. options are those of end.
 export function executionButton(x, how, after, props, options = {}) {
   const label = options.label ?? (how === 'redrive' && neverRan(x) ? 'Run it now' : inRow[how]);
-  return button(['cancel', 'terminate'].includes(how) ? how : 'redrive', label, async () => { if (await end(x, how, options)) after(); },
+  async function act() {
+    if (!await end(x, how, options)) return;
+    after();
+    if (how === 'dismiss' && x.group) offerToResume({ job: x.job, group: x.group }, after);
+  }
+  return button(['cancel', 'terminate'].includes(how) ? how : 'redrive', label, act,
     { 'aria-label': `${label} ${x.id}`, 'data-key': `${how} ${x.id}`, ...props });
 }
 

@@ -37,7 +37,7 @@ export function address(path) {
 function limitOf(method, path, { changes, isLong }) {
   if (isLong || /[?&]payload=/.test(path)) return limits.none;
   if (!changes) return /^\/(executions[:?]|groups:jobs|search|simulate)|:backfill$/.test(path) ? limits.scan : limits.read;
-  const isBulk = method === 'DELETE' || /^\/executions:|:(backfill|cancel-backfill|cancel-group|end-group)(\?|$)/.test(path);
+  const isBulk = method === 'DELETE' || /^\/(executions|groups):|:(backfill|cancel-backfill|cancel-group|end-group)(\?|$)/.test(path);
   return isBulk ? limits.none : limits.write;
 }
 

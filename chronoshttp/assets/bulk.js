@@ -4,6 +4,7 @@ import { count, h, leftOutStatuses, path, plural, setText, swap } from './dom.js
 import { get, isColleague, most, post, query } from './api.js';
 import { ask } from './dialog.js';
 import { noteField } from './fields.js';
+import { offerToResume } from './dismissed_pauses.js';
 import { notSearchedText } from './payload_search.js';
 import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { countNeverRan, expiredText, failedStepsField } from './risks.js';
@@ -191,6 +192,7 @@ export function bulkBar(after) {
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, how.unit)}.${isPartial ? ` ${notSearchedText}` : ''}`;
     if (changed.count < total) conclude('warn', `${text} The others stay as they are: ${how.rest}.`);
     else conclude(isPartial ? 'warn' : 'good', text, action === 'redrive' && ' Any that fail are listed under “Failed”.');
+    if (action === 'dismiss' && changed.count > 0) offerToResume(selection, after);
   }
 
   // showProgress asks countDone while the call runs, if there is one. It returns the function that stops it.

@@ -2,8 +2,9 @@
 
 import { groupHref, h, path, plural } from './dom.js';
 import { may, most, post } from './api.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { showSkipped } from './skipped.js';
+import { lastingToast, toast } from './toast.js';
 
 const named = 10;
 
@@ -12,7 +13,7 @@ async function read({ job, group, kind, label, labels }) {
   const jobs = job ? [job] : (await most('/jobs', { paused_groups: true, kind, label, labels }, Infinity)).items.map((j) => j.id);
   const found = [];
   for (const id of jobs) {
-    const { items } = await most(`/jobs/${path(id)}:paused-groups`, { group }, Infinity).catch((e) => { if (e.status === 404) return { items: [] }; throw e; });
+    const { items } = await most(`/jobs/${path(id)}:paused-groups`, { group, sync: true }, Infinity).catch((e) => { if (e.status === 404) return { items: [] }; throw e; });
     found.push(...items.filter((g) => g.failure?.dismissed).map((g) => ({ job: id, group: g.group, failed: g.failed })));
   }
   return found;
@@ -48,10 +49,9 @@ async function resume(selection, offered) {
 export async function offerToResume(selection, after) {
   const paused = await read(selection).catch(() => toast('Chronos could not check whether a dismissed failure still pauses its group', 'warn'));
   if (!paused?.length) return;
-  const click = async () => { if (await resume(selection, paused)) { node.remove(); after?.(); } };
-  const node = h('div', { class: 'toast warn after-pause after-dismissal' },
+  const click = async () => { if (await resume(selection, paused)) { node.remove(); after(); } };
+  const node = lastingToast([
     h('p', null, paused.length === 1 ? ['The group ', link(paused[0]), ' is still paused, so its later work waits.'] : `${plural(paused.length, 'group')} are still paused, so their later work waits.`),
-    h('span', { class: 'buttons' }, may('resume') && h('button', { type: 'button', class: 'small primary', on: { click } }, paused.length === 1 ? 'Resume group' : 'Resume groups'),
-      h('button', { type: 'button', class: 'small', on: { click: () => node.remove() } }, 'Close')));
-  document.getElementById('toasts').append(node);
+    may('resume') && [h('button', { type: 'button', class: 'small primary', id: 'resume-dismissed', on: { click } }, paused.length === 1 ? 'Resume group' : 'Resume groups'), ' '],
+  ], 'warn');
 }

@@ -1,12 +1,13 @@
 // The pause of a group in all jobs.
 
 import { h, jobLink, when } from './dom.js';
-import { may, most, post } from './api.js';
+import { get, may, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
+import { Objection } from './modal.js';
 import { showSkipped } from './skipped.js';
 
 const named = (group) => h('code', { class: 'group' }, group);
-const why = ({ paused_by: by, pause_note: note }) => [by && ` by ${by}`, note && `: ${note}`];
+const why = ({ paused_by: by, pause_note: note }) => `${by ? ` by ${by}` : ''}${note ? `: ${note}` : ''}`;
 
 async function pause(group) {
   const done = await ask({
@@ -15,7 +16,7 @@ async function pause(group) {
       'Its items and retries wait. Its schedules skip their due times, which need not run later. Running attempts finish.'],
     act: (v) => post('/groups:pause', { group, note: v.note || undefined }),
   });
-  if (done?.was_paused) toast(['The group was already paused in all jobs', why(done.pause ?? {})], 'warn');
+  if (done?.was_paused) toast(`The group was already paused in all jobs${why(done.pause ?? {})}`, 'warn');
   else if (done) toast('Paused the group in all jobs');
   return done;
 }
@@ -25,12 +26,16 @@ const ownPauses = async (group) => (await most('/groups:jobs', { group }, Infini
 
 const perJob = (jobs) => h('ul', { class: 'per-job' }, jobs.map(({ job, pause: p }) => h('li', null, jobLink(job), ': paused', p.failed ? ' by a failure' : why(p))));
 
-async function resume(group) {
+async function resume(group, seen) {
   const own = await ownPauses(group);
   const done = await ask({
     title: 'Resume this group in all jobs?', confirm: 'Resume in all jobs',
     text: [h('span', null, 'The waiting work of the group ', named(group), ' starts, in its order, and its schedules go on.'),
       ...(own.length ? [h('strong', null, 'These jobs have a pause of their own, which stays until you end it there:'), perJob(own)] : [])],
+    async check() {
+      const now = (await get(`/groups:jobs${query({ group, limit: 1, sync: true })}`)).pause_in_all_jobs;
+      if (now && now.paused_at !== seen?.paused_at) throw new Objection(`Nothing was resumed, because the group was paused anew${why(now)}.`, 'Resume anyway');
+    },
     act: () => post('/groups:resume', { group }),
   });
   if (!done) return done;
@@ -44,7 +49,7 @@ async function resume(group) {
 // allJobsPause returns a button and a notice for the first page of groups:jobs, and the jobs that are shown. run makes
 // a button's handler of an action.
 export function allJobsPause(group, { pause_in_all_jobs: paused, can_pause: canPause, can_resume: canResume }, jobs, run) {
-  const button = (label, act) => h('button', { type: 'button', id: 'pause-all', 'data-key': 'pause all', on: { click: run(() => act(group)) } }, label);
+  const button = (label, act) => h('button', { type: 'button', id: 'pause-all', 'data-key': 'pause all', on: { click: run(() => act(group, paused)) } }, label);
   const isHalfResumed = !paused && jobs.some((w) => w.pause?.in_all_jobs);
   const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, text, !canResume && may('resume') && ' Only somebody who may resume every job can end that.');
   if (paused) return { button: canResume && button('Resume in all jobs', resume), notice: notice('Paused in all jobs ', when(paused.paused_at, false), why(paused)) };

@@ -5,8 +5,8 @@ import { get, query } from './api.js';
 import { pager } from './pager.js';
 import { schedulesText, statusChip } from './status.js';
 
-// scheduleOf reads the schedule of a group, or null.
-export const scheduleOf = (job, group) => get(`/jobs/${path(job)}:schedule${query({ group })}`).catch((e) => { if (e.status === 404) return null; throw e; });
+// scheduleOf reads the schedule of a group, or null. With sync, it has what a colleague has done through another node.
+export const scheduleOf = (job, group, sync) => get(`/jobs/${path(job)}:schedule${query({ group, sync })}`).catch((e) => { if (e.status === 404) return null; throw e; });
 
 const nextDue = (g) => (g.paused ? 'paused' : when(g.next_due, false));
 const lastResult = ({ last }) => (last ? [h('a', { href: executionHref(last.id), 'data-key': `last ${last.id}` }, statusChip(last)), ' ', when(last.ended_at, false)] : h('span', { class: 'faint' }, '–'));

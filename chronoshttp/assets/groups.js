@@ -2,7 +2,7 @@
 
 import { showSkipped } from './skipped.js';
 import { chip, count, executionHref, executionsHref, groupHref, h, jobHref, jobLink, path, plural, span, swap, table, when } from './dom.js';
-import { get, post, query } from './api.js';
+import { get, isColleague, post, query } from './api.js';
 import { button, end, endsPauseText } from './actions.js';
 import { ask, toast } from './dialog.js';
 import { field } from './fields.js';
@@ -10,6 +10,7 @@ import { formDialog } from './form_dialog.js';
 import { afterFailureText } from './group_end.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
 import { newKey, ownKey, preview, withPayloads } from './item.js';
+import { Objection } from './modal.js';
 import { ageOf } from './numbers.js';
 import { owedText, readOwed, runOwed } from './owed.js';
 import { pager } from './pager.js';
@@ -17,32 +18,52 @@ import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { withRisks } from './risks.js';
 import { schedulePreview } from './schedule_preview.js';
 import { statusText } from './status.js';
+import { reportTrigger, reportUnanswered } from './trigger.js';
 
 const note = { name: 'note', label: 'Reason (optional)' };
 
 const pausedGroups = (job, params) => get(`/jobs/${path(job)}:paused-groups${query(params)}`);
 const send = (job, action, body) => post(`/jobs/${path(job)}:${action}-group`, body);
 const named = (job, group) => ['The group ', h('code', { class: 'group' }, group), ` of ${job}`];
+const currentPause = async (job, group) => (await pausedGroups(job, { group, sync: true })).items[0];
+
+// objectIfEdited throws if a colleague has changed the schedule of a group since the user saw it.
+async function objectIfEdited(job, seen, anyway) {
+  const now = await scheduleOf(job, seen.group, true);
+  if (!now) throw new Error('Somebody has removed the schedule meanwhile.');
+  if (now.schedule !== seen.schedule) throw new Objection(`Somebody has changed the schedule meanwhile: ${now.schedule_in_words}.`, anyway);
+}
 
 // pause pauses a group. Its dialog asks for the group's name, unless the caller gives it.
 async function pause(job, group) {
   const done = await ask({
     title: group ? 'Pause this group?' : `Pause a group of ${job}?`, confirm: 'Pause group', fields: group ? [note] : [{ name: 'group', label: 'Group' }, note],
     text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times, which need not run later. Running attempts and other groups continue.'].filter(Boolean),
-    act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
+    async act(v) {
+      await send(job, 'pause', { group: group || v.group, note: v.note || undefined });
+      return await currentPause(job, group || v.group).catch(() => null) ?? {};
+    },
   });
-  if (done) toast(`Paused the group in ${job} only`);
+  if (isColleague(done?.paused_by)) toast(`${done.paused_by} has already paused the group in ${job}`, 'warn');
+  else if (done) toast(`Paused the group in ${job} only`);
   return done;
 }
 
-async function resume(job, { group, failed, failure }) {
+async function resume(job, { group, failed, failure, paused_at: pausedAt }) {
+  let now; // the pause when the user confirms
   const advice = failure && (await withRisks(failure)).expired ? 'It has expired, so its job allows no further attempt.' : 'To keep the order, run it again instead.';
   const done = await ask({
     title: failed ? 'Resume this group without its failed work?' : 'Resume this group?', confirm: 'Resume group', danger: Boolean(failed),
     text: [h('span', null, named(job, group)), failed ? `What has failed stays failed, and later triggers run without it. ${advice}` : 'Its waiting executions start, in their order.'],
-    act: () => send(job, 'resume', { group }),
+    async check() {
+      now = await currentPause(job, group);
+      if (!now || now.in_all_jobs || now.paused_at === pausedAt) return;
+      throw new Objection(`Nothing was resumed, because ${now.failed ? 'a failure' : now.paused_by || 'the program'} has paused the group anew${!now.failed && now.pause_note ? `: ${now.pause_note}` : ''}.`, 'Resume anyway');
+    },
+    act: () => (now ? send(job, 'resume', { group }) : true),
   });
   if (!done) return done;
+  if (!now) { toast('The group was already resumed', 'warn'); return done; }
   const inAll = (await get(`/groups:jobs${query({ group, job })}`).catch(() => ({}))).pause_in_all_jobs;
   if (inAll) toast(`Ended the pause in ${job}, but the group is still paused in all jobs`, 'warn');
   else if (done.state.paused) toast(`Ended the pause of the group, but ${job} itself is paused`, 'warn');
@@ -60,25 +81,29 @@ async function cancel(job, group) {
       h('strong', null, phasesText(phases))],
     act: ({ choice }) => (choice?.phase ? post(`/executions:cancel${query({ job, group, phase: choice.phase, to: phases.at })}`) : send(job, 'cancel', { group })),
   });
-  if (done) toast(`Canceled ${plural(done.count, 'execution')}`);
+  if (done) toast(done.count ? `Canceled ${plural(done.count, 'execution')}` : 'Nothing was canceled: all had ended meanwhile', done.count ? 'good' : 'warn');
   return done;
 }
 
 // addRun triggers a group without a payload, so that the scheduler takes that of the group's schedule.
 async function addRun(job, { group, paused }) {
   const owed = await readOwed(job, group);
-  const key = newKey();
+  const key = newKey(); let isUnanswered = false;
   const done = await ask({
     title: 'Add an extra run for this group?', confirm: 'Add an extra run', danger: owed.count > 0, fields: [note],
     text: [h('span', null, named(job, group)), 'This is one further execution, with the payload of the group’s schedule. It waits for the group’s earlier executions, and takes the place of none.',
       owed.count > 0 && h('strong', null, `${owedText(owed)} An extra run does not settle that, so a repair would do the work again. Choose “Run failed and missed work” instead.`),
       paused && h('strong', null, 'The group or its job is paused, so it runs when the pause ends.')].filter(Boolean),
     act: async (v) => {
-      if (!await scheduleOf(job, group)) throw new Error('Somebody has removed the schedule and its payload, so nothing was triggered.');
-      return post(`/jobs/${path(job)}:trigger`, { group, note: v.note || undefined }, { 'Idempotency-Key': key });
+      if (!await scheduleOf(job, group, true)) throw new Error('Somebody has removed the schedule and its payload, so this request was not sent.');
+      return post(`/jobs/${path(job)}:trigger`, { group, note: v.note || undefined }, { 'Idempotency-Key': key }).catch((problem) => {
+        isUnanswered ||= problem.uncertain;
+        throw problem;
+      });
     },
   });
-  if (done) toast(`Triggered the group: ${statusText(done)}`, done.final && done.status !== 'succeeded' ? 'warn' : 'good');
+  if (done) reportTrigger(done);
+  else if (isUnanswered) reportUnanswered(job, key);
   return done;
 }
 
@@ -108,16 +133,19 @@ async function reschedule(job, group) {
   const done = await formDialog({
     name: 'reschedule', title: 'Edit the schedule', confirm: 'Save schedule', fields: [text, why],
     body: [h('p', null, named(job, group), ' keeps its payload.', old.paused && ' Saving does not end the pause.'), h('div', { class: 'fields' }, text.node, boxes.map((box) => box.node), times.node, why.node)],
+    check: () => objectIfEdited(job, old, 'Save anyway'),
     act: () => post(`/jobs/${path(job)}:reschedule${query({ note: why.value })}`, { group, schedule: text.value.trim(), drop: drop() }),
   }).done;
   if (done) toast(`Saved the schedule: ${done.schedule_in_words}`);
   return done;
 }
 
-async function unschedule(job, group) {
+async function unschedule(job, schedule) {
+  const { group } = schedule;
   const done = await ask({
     title: 'Remove the schedule of this group?', confirm: 'Remove schedule', danger: true,
     text: [h('span', null, named(job, group)), 'Its payload is removed, too, and due times that have not started are canceled. Retries, items and a pause stay: for a customer who leaves, end the group. To stop it only for a while, pause the group.'],
+    check: () => objectIfEdited(job, schedule, 'Remove anyway'),
     act: () => post(`/jobs/${path(job)}:unschedule`, { group }),
   });
   if (done) toast('Removed the schedule');
@@ -158,7 +186,7 @@ function groupButtons(group, { job, pause: paused, schedule, owed, unfinished, i
     schedule && one('trigger', 'Edit schedule', () => reschedule(job, group), 'Edit schedule of'),
     paused ? !paused.in_all_jobs && one('resume', 'Resume group', () => resume(job, paused)) : !isGone && !isPausedInAll && one('pause', 'Pause group', () => pause(job, group)),
     unfinished !== 0 && one('cancel', 'Cancel unfinished work', () => cancel(job, group), 'Cancel unfinished work of'),
-    schedule && one('cancel', 'Remove schedule', () => unschedule(job, group)),
+    schedule && one('cancel', 'Remove schedule', () => unschedule(job, schedule)),
     canEnd && one('cancel', 'End in this job', () => endGroup(job, group), 'End in this job the group'));
 }
 

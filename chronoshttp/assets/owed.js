@@ -28,6 +28,6 @@ export async function runOwed(job, group, subject, paused) {
       paused && h('strong', null, 'The group or its job is paused, so they may wait until the pause ends.')].filter(Boolean),
     act: async () => ({ count: await redrive(owed.failed, { stage: 'failed' }) + await redrive(owed.late, { never_ran: true }) }),
   });
-  if (done) toast(`Started ${plural(done.count, 'execution')}`);
+  if (done) toast(done.count ? `Started ${plural(done.count, 'execution')}` : 'Nothing was started: somebody has run or dismissed it meanwhile', done.count ? 'good' : 'warn');
   return done;
 }

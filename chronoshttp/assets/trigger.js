@@ -12,14 +12,14 @@ import { lastingToast, toast } from './toast.js';
 // isRefused reports whether a trigger has ended without a run.
 export const isRefused = (x) => ['skipped', 'dropped', 'missed'].includes(x.status);
 
-function report(x) {
+export function reportTrigger(x) {
   const tone = (x.final && x.status !== 'succeeded') || x.waiting === 'paused' || x.missing ? 'warn' : 'good';
   if (isRefused(x)) toast(`${x.job} does not run: ${statusText(x)}`, tone);
   else toast(`Triggered ${x.job}${x.duplicate ? ' once, by the earlier request' : ''}: ${statusText(x)}`, tone);
 }
 
 // reportUnanswered looks up what has become of a request whose answer was lost.
-async function reportUnanswered(job, key) {
+export async function reportUnanswered(job, key) {
   const list = await get(`/executions${query({ job, key, sync: true })}`).catch(() => null);
   const [x] = list?.items ?? [];
   if (!list) lastingToast(h('p', null, `A request without an answer may have triggered ${job}. Look at its history.`), 'warn');
@@ -65,7 +65,7 @@ export async function trigger(job) {
     check: (v) => overruled.has(v.payload) || checkPayload(job.id, v.payload, { anyway: 'Send anyway' }),
     act: send,
   });
-  if (done) report(done);
+  if (done) reportTrigger(done);
   for (const key of unanswered) reportUnanswered(job.id, key);
   return done;
 }
