@@ -401,4 +401,9 @@ const (
 	NotableKind_NOTABLE_GROUP_SCHEDULED   = record.NotableKind_NOTABLE_GROUP_SCHEDULED
 	NotableKind_NOTABLE_GROUP_UNSCHEDULED = record.NotableKind_NOTABLE_GROUP_UNSCHEDULED
 	NotableKind_NOTABLE_RECOVERED         = record.NotableKind_NOTABLE_RECOVERED
+	NotableKind_NOTABLE_TRIGGERED         = record.NotableKind_NOTABLE_TRIGGERED
+	NotableKind_NOTABLE_SKIPPED           = record.NotableKind_NOTABLE_SKIPPED
+	NotableKind_NOTABLE_UNSKIPPED         = record.NotableKind_NOTABLE_UNSKIPPED
+	NotableKind_NOTABLE_MOVED             = record.NotableKind_NOTABLE_MOVED
+	NotableKind_NOTABLE_SIGNALED          = record.NotableKind_NOTABLE_SIGNALED
 )

@@ -151,6 +151,8 @@ type Command struct {
 	Sender string `protobuf:"bytes,191,opt,name=sender,proto3" json:"sender,omitempty"`
 	// Set if a relay sends the command for a row of an outbox. From feature level 10 on.
 	Guard *Guard `protobuf:"bytes,192,opt,name=guard,proto3" json:"guard,omitempty"`
+	// A person has asked for it, so it is notable even if programs send such commands all day. From feature level 10 on.
+	ByHand bool `protobuf:"varint,193,opt,name=by_hand,json=byHand,proto3" json:"by_hand,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_Put
@@ -295,6 +297,13 @@ func (x *Command) GetGuard() *Guard {
 		return x.Guard
 	}
 	return nil
+}
+
+func (x *Command) GetByHand() bool {
+	if x != nil {
+		return x.ByHand
+	}
+	return false
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -7070,7 +7079,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xf7\x1e\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\x91\x1f\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -7078,7 +7087,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x123\n" +
 	"\apart_of\x18\xbe\x01 \x01(\v2\x19.chronos.store.v1.NotableR\x06partOf\x12\x17\n" +
 	"\x06sender\x18\xbf\x01 \x01(\tR\x06sender\x120\n" +
-	"\x05guard\x18\xc0\x01 \x01(\v2\x19.chronos.raftfsm.v1.GuardR\x05guard\x12+\n" +
+	"\x05guard\x18\xc0\x01 \x01(\v2\x19.chronos.raftfsm.v1.GuardR\x05guard\x12\x18\n" +
+	"\aby_hand\x18\xc1\x01 \x01(\bR\x06byHand\x12+\n" +
 	"\x03put\x18\n" +
 	" \x01(\v2\x17.chronos.raftfsm.v1.PutH\x00R\x03put\x124\n" +
 	"\x06delete\x18\v \x01(\v2\x1a.chronos.raftfsm.v1.DeleteH\x00R\x06delete\x121\n" +

@@ -723,6 +723,12 @@ const (
 	NotableKind_NOTABLE_GROUP_SCHEDULED   NotableKind = 17
 	NotableKind_NOTABLE_GROUP_UNSCHEDULED NotableKind = 18
 	NotableKind_NOTABLE_RECOVERED         NotableKind = 19
+	// From feature level 10 on.
+	NotableKind_NOTABLE_TRIGGERED NotableKind = 20
+	NotableKind_NOTABLE_SKIPPED   NotableKind = 21
+	NotableKind_NOTABLE_UNSKIPPED NotableKind = 22
+	NotableKind_NOTABLE_MOVED     NotableKind = 23
+	NotableKind_NOTABLE_SIGNALED  NotableKind = 24
 )
 
 // Enum value maps for NotableKind.
@@ -748,6 +754,11 @@ var (
 		17: "NOTABLE_GROUP_SCHEDULED",
 		18: "NOTABLE_GROUP_UNSCHEDULED",
 		19: "NOTABLE_RECOVERED",
+		20: "NOTABLE_TRIGGERED",
+		21: "NOTABLE_SKIPPED",
+		22: "NOTABLE_UNSKIPPED",
+		23: "NOTABLE_MOVED",
+		24: "NOTABLE_SIGNALED",
 	}
 	NotableKind_value = map[string]int32{
 		"NOTABLE_NONE":              0,
@@ -770,6 +781,11 @@ var (
 		"NOTABLE_GROUP_SCHEDULED":   17,
 		"NOTABLE_GROUP_UNSCHEDULED": 18,
 		"NOTABLE_RECOVERED":         19,
+		"NOTABLE_TRIGGERED":         20,
+		"NOTABLE_SKIPPED":           21,
+		"NOTABLE_UNSKIPPED":         22,
+		"NOTABLE_MOVED":             23,
+		"NOTABLE_SIGNALED":          24,
 	}
 )
 
@@ -7528,6 +7544,7 @@ type Activity struct {
 	BacklogPeak   uint64                 `protobuf:"varint,8,opt,name=backlog_peak,json=backlogPeak,proto3" json:"backlog_peak,omitempty"`
 	PeakAt        int64                  `protobuf:"varint,9,opt,name=peak_at,json=peakAt,proto3" json:"peak_at,omitempty"` // when the backlog was last that high
 	Calls         uint64                 `protobuf:"varint,10,opt,name=calls,proto3" json:"calls,omitempty"`                // of jobs with a Batch; run has an attempt for each of their items. From feature level 10 on
+	Spared        uint64                 `protobuf:"varint,11,opt,name=spared,proto3" json:"spared,omitempty"`              // of retried: their calls were halved, so they do not count as failures. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7628,6 +7645,13 @@ func (x *Activity) GetPeakAt() int64 {
 func (x *Activity) GetCalls() uint64 {
 	if x != nil {
 		return x.Calls
+	}
+	return 0
+}
+
+func (x *Activity) GetSpared() uint64 {
+	if x != nil {
+		return x.Spared
 	}
 	return 0
 }
@@ -10783,7 +10807,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x19\n" +
 	"\blast_put\x18\x03 \x01(\x03R\alastPut\" \n" +
 	"\x06Counts\x12\x16\n" +
-	"\x06counts\x18\x01 \x03(\x04R\x06counts\"\xbf\x02\n" +
+	"\x06counts\x18\x01 \x03(\x04R\x06counts\"\xd7\x02\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n" +
 	"\x06period\x18\x02 \x01(\x03R\x06period\x12\x14\n" +
@@ -10795,7 +10819,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fbacklog_peak\x18\b \x01(\x04R\vbacklogPeak\x12\x17\n" +
 	"\apeak_at\x18\t \x01(\x03R\x06peakAt\x12\x14\n" +
 	"\x05calls\x18\n" +
-	" \x01(\x04R\x05calls\"]\n" +
+	" \x01(\x04R\x05calls\x12\x16\n" +
+	"\x06spared\x18\v \x01(\x04R\x06spared\"]\n" +
 	"\tHistogram\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
 	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x10\n" +
@@ -11091,7 +11116,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x12OBLIGATION_UNKNOWN\x10\x00\x12\x17\n" +
 	"\x13OBLIGATION_OPTIONAL\x10\x01\x12\x13\n" +
 	"\x0fOBLIGATION_OWED\x10\x02\x12\x16\n" +
-	"\x12OBLIGATION_EXCUSED\x10\x03*\xf2\x03\n" +
+	"\x12OBLIGATION_EXCUSED\x10\x03*\xde\x04\n" +
 	"\vNotableKind\x12\x10\n" +
 	"\fNOTABLE_NONE\x10\x00\x12\x14\n" +
 	"\x10NOTABLE_DEPLOYED\x10\x01\x12\x14\n" +
@@ -11113,7 +11138,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\x11NOTABLE_DISMISSED\x10\x10\x12\x1b\n" +
 	"\x17NOTABLE_GROUP_SCHEDULED\x10\x11\x12\x1d\n" +
 	"\x19NOTABLE_GROUP_UNSCHEDULED\x10\x12\x12\x15\n" +
-	"\x11NOTABLE_RECOVERED\x10\x13*X\n" +
+	"\x11NOTABLE_RECOVERED\x10\x13\x12\x15\n" +
+	"\x11NOTABLE_TRIGGERED\x10\x14\x12\x13\n" +
+	"\x0fNOTABLE_SKIPPED\x10\x15\x12\x15\n" +
+	"\x11NOTABLE_UNSKIPPED\x10\x16\x12\x11\n" +
+	"\rNOTABLE_MOVED\x10\x17\x12\x14\n" +
+	"\x10NOTABLE_SIGNALED\x10\x18*X\n" +
 	"\aChanged\x12\x0f\n" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +
 	"\x0fCHANGED_DELETED\x10\x01\x12\x12\n" +

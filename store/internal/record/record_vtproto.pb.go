@@ -6263,6 +6263,11 @@ func (m *Activity) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Spared != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Spared))
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.Calls != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Calls))
 		i--
@@ -10964,6 +10969,9 @@ func (m *Activity) SizeVT() (n int) {
 	}
 	if m.Calls != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Calls))
+	}
+	if m.Spared != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Spared))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -28611,6 +28619,25 @@ func (m *Activity) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Calls |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Spared", wireType)
+			}
+			m.Spared = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Spared |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
