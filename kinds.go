@@ -184,6 +184,9 @@ type Activity struct {
 	Ended map[Status]int
 	// Retried counts the attempts that have returned an error or timed out, and were not the last of their execution.
 	Retried int
+	// Spared counts the attempts that were in a failed call of a [BatchQueue], and do not count as failures because the call
+	// was halved. Retried leaves them out.
+	Spared int
 	// Backlog is the highest Kind.Backlog. For several kinds, it adds up their peaks within each minute or hour.
 	Backlog int
 	// Wait is how long attempts waited after Execution.ReadyAt, and Run is how long they ran. Both count an
@@ -247,8 +250,8 @@ func (q ActivityQuery) series(now time.Time) (*kinds.Series, error) {
 
 func activityFrom(span kinds.Span) Activity {
 	a := Activity{
-		From: timeFrom(span.From), To: timeFrom(span.To), Ended: map[Status]int{}, Retried: int(span.Retried), Backlog: int(span.BacklogPeak),
-		Wait: durationsFrom(span.Wait), Run: durationsFrom(span.Run),
+		From: timeFrom(span.From), To: timeFrom(span.To), Ended: map[Status]int{}, Retried: int(span.Retried - span.Spared), Spared: int(span.Spared),
+		Backlog: int(span.BacklogPeak), Wait: durationsFrom(span.Wait), Run: durationsFrom(span.Run),
 	}
 	for status, n := range span.Ended {
 		if n > 0 {

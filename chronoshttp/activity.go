@@ -31,7 +31,7 @@ func listActivity(c *call) (err error) {
 
 func showActivity(a chronos.Activity) apijson.Activity {
 	return apijson.Activity{
-		From: a.From, To: a.To, Ended: orEmpty(a.Ended), Retried: a.Retried, Backlog: a.Backlog,
+		From: a.From, To: a.To, Ended: orEmpty(a.Ended), Retried: a.Retried, Spared: a.Spared, Backlog: a.Backlog,
 		Wait: showDurations(a.Wait), Run: showDurations(a.Run),
 	}
 }

@@ -97,6 +97,7 @@ func AddActivity(into, a *Activity) {
 		}
 	}
 	into.Retried += a.Retried
+	into.Spared += a.Spared
 	into.Calls += a.Calls
 	into.Wait = merged(into.Wait, a.Wait)
 	into.Run = merged(into.Run, a.Run)

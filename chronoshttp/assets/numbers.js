@@ -30,7 +30,10 @@ const endedAs = (activity, statuses) => sum(statuses, (status) => activity.ended
 export const succeeded = (activity) => endedAs(activity, ['succeeded']);
 export const failed = (activity) => endedAs(activity, failures);
 export const failedAttempts = (activity) => failed(activity) + activity.retried;
-export const attempts = (activity) => succeeded(activity) + failedAttempts(activity);
+export const outcomes = (activity) => succeeded(activity) + failedAttempts(activity);
+
+// attempts also counts those that end in a sleep, a wait, a postponement or a cancellation. A lost attempt has no duration.
+export const attempts = (activity) => Math.max(outcomes(activity), activity.run.count - (activity.spared ?? 0) + endedAs(activity, ['lost']));
 
 export const compact = (n) => n.toLocaleString('en', { notation: 'compact', maximumFractionDigits: 1 }).replace('K', 'k');
 export const rounded = (n) => (n < 10 ? String(Number(n.toFixed(1))) : count(Math.round(n)));

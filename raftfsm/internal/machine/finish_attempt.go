@@ -189,8 +189,10 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 		x.Losses = 0
 		x.FirstStart = 0
 	}
-	if !c.Snooze {
+	if countsAsFailure(c) {
 		e.observed.CountRetry(job.kind())
+	} else if !c.Snooze {
+		e.observed.CountSpared(job.kind())
 	}
 	x.PausedBefore = e.timePaused(job) // no pause has held this attempt
 	until, err := e.beginWait(job, c, x)

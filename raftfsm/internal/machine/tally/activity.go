@@ -22,6 +22,7 @@ type observation struct {
 	status    store.Status // how the executions have ended, if ends > 0
 	ends      uint64
 	retries   uint64
+	spared    uint64 // of retries
 	calls     uint64
 	isAttempt bool
 	wait, run int64 // of an attempt
@@ -37,6 +38,11 @@ func (obs *Observations) CountEnds(kind uint32, status store.Status, n uint64) {
 
 // CountRetry notes that an execution of a kind gets another attempt.
 func (obs *Observations) CountRetry(kind uint32) { obs.add(observation{kind: kind, retries: 1}) }
+
+// CountSpared is CountRetry for an item whose call is halved, so that its attempt is no failure.
+func (obs *Observations) CountSpared(kind uint32) {
+	obs.add(observation{kind: kind, retries: 1, spared: 1})
+}
 
 // CountAttempt notes how long an attempt has waited for its start, and how long it has run.
 func (obs *Observations) CountAttempt(kind uint32, wait, run int64) {
@@ -91,6 +97,7 @@ func (obs *Observations) Save(tx *store.Tx, now int64, changes map[uint32]int64)
 
 func (o observation) addTo(a *store.Activity) {
 	a.Retried += o.retries
+	a.Spared += o.spared
 	a.Calls += o.calls
 	if o.ends > 0 {
 		a.Ended = store.AddAt(a.Ended, int(o.status), o.ends)
