@@ -161,7 +161,10 @@ const (
 	ChangeJobsEdited       ChangeKind = "jobs.edited"          // also by Rollback
 	ChangeJobsDeleted      ChangeKind = "jobs.deleted"         // by a named actor, except for unedited jobs that this actor has created
 	ChangeJobsPaused       ChangeKind = "jobs.paused"          // also by their own policies
-	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // but not at the end of a timed pause
+	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // also by "chronos", at the end of a timed pause
+	ChangeJobsTriggered    ChangeKind = "jobs.triggered"       // in the dashboard or the command; by Trigger with an actor, and without Payload, Group, Key or At
+	ChangeJobsSkipped      ChangeKind = "jobs.skipped"         // by SkipRun
+	ChangeJobsUnskipped    ChangeKind = "jobs.unskipped"       // a SkipRun was taken back
 	ChangeGroupPaused      ChangeKind = "group.paused"         // by PauseGroup
 	ChangeGroupResumed     ChangeKind = "group.resumed"        // by ResumeGroup
 	ChangeGroupScheduled   ChangeKind = "group.scheduled"      // by Schedule or ScheduleAll with an actor, or by an edit in the dashboard or the command
@@ -170,6 +173,8 @@ const (
 	ChangeRedriven         ChangeKind = "executions.redriven"  // by RedriveAll, or by Redrive with a named actor
 	ChangeRetried          ChangeKind = "executions.retried"   // by RetryNow
 	ChangeDismissed        ChangeKind = "executions.dismissed" // by DismissAll
+	ChangeMoved            ChangeKind = "executions.moved"     // to another time, in the dashboard
+	ChangeSignaled         ChangeKind = "executions.signaled"  // in the dashboard or the command
 	ChangeBackfilled       ChangeKind = "backfill.started"
 	ChangeBackfillCanceled ChangeKind = "backfill.canceled"
 	ChangeErased           ChangeKind = "erased"    // names neither the group nor the job
@@ -187,12 +192,14 @@ var notableKinds = map[store.NotableKind]ChangeKind{
 	store.NotableKind_NOTABLE_BACKFILL_CANCELED: ChangeBackfillCanceled, store.NotableKind_NOTABLE_DISMISSED: ChangeDismissed,
 	store.NotableKind_NOTABLE_ERASED: ChangeErased, store.NotableKind_NOTABLE_RESTORED: ChangeRestored,
 	store.NotableKind_NOTABLE_GROUP_SCHEDULED: ChangeGroupScheduled, store.NotableKind_NOTABLE_GROUP_UNSCHEDULED: ChangeGroupUnscheduled,
-	store.NotableKind_NOTABLE_RECOVERED: ChangeRecovered,
+	store.NotableKind_NOTABLE_RECOVERED: ChangeRecovered, store.NotableKind_NOTABLE_TRIGGERED: ChangeJobsTriggered,
+	store.NotableKind_NOTABLE_SKIPPED: ChangeJobsSkipped, store.NotableKind_NOTABLE_UNSKIPPED: ChangeJobsUnskipped,
+	store.NotableKind_NOTABLE_MOVED: ChangeMoved, store.NotableKind_NOTABLE_SIGNALED: ChangeSignaled,
 }
 
 // NotableChange is a deployment, a bulk action such as CancelAll, or a series of single calls such as Pause.
 // Calls form a series if they have the same actor, note and group, and at most a minute between them. A series
-// lasts at most an hour.
+// lasts at most an hour, and ends at a change that may undo it, such as a resume after pauses.
 type NotableChange struct {
 	ID   string // for paging (NotableChangeQuery.After)
 	Kind ChangeKind

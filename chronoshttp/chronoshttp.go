@@ -210,7 +210,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	call.actor = actor
 	ctx := chronos.WithActor(r.Context(), actor)
 	ctx = chronos.WithNote(ctx, call.param(paramNote.name))
-	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds = &call.bounds })
+	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds, s.ByHand = &call.bounds, call.isByHand() })
 	r.Body = http.MaxBytesReader(w, r.Body, call.maxBody())
 	call.claim = &claim{budget: &h.budget}
 	defer call.claim.release() // also after a panic

@@ -148,7 +148,7 @@ func (b *builder) operation(rt route) object {
 		params = append(params, b.param(p, "header"))
 	}
 	if rt.method != "GET" && rt.action != ActionRead {
-		params = append(params, b.param(headerKeepLevel, "header"), b.param(headerDeadline, "header"))
+		params = append(params, b.param(headerKeepLevel, "header"), b.param(headerByHand, "header"), b.param(headerDeadline, "header"))
 	}
 	if params != nil {
 		op["parameters"] = params

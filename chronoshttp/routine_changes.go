@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -46,18 +47,21 @@ func (c *call) readFolded(q chronos.NotableChangeQuery) ([]*apijson.NotableChang
 		}
 	}
 	q.After = ""
+	var all []*apijson.NotableChange
 	byActor := newRoutines(routineOfOneActor)
 	for change, err := range c.readableChanges(q, 1000) {
 		if err != nil {
 			return nil, err
 		}
+		all = append(all, &change)
 		byActor.add(&change, change.Actor)
 	}
 	byKind := newRoutines(routineOfAllActors)
 	for _, change := range byActor.listed {
 		byKind.add(change, "")
 	}
-	return byKind.listed, nil
+	maps.Copy(byKind.foldedInto, byActor.foldedInto)
+	return withLastWords(all, byKind.foldedInto), nil
 }
 
 // routines folds changes that it gets newest first.
@@ -65,7 +69,12 @@ type routines struct {
 	most   int // so many recurrences are no routine yet
 	open   map[routineKey]*recurrence
 	listed []*apijson.NotableChange
+
+	foldedInto folds
 }
+
+// folds leads from each change that is not listed to a newer one, whose Folded has counted it.
+type folds = map[*apijson.NotableChange]*apijson.NotableChange
 
 type routineKey struct {
 	kind  chronos.ChangeKind
@@ -80,7 +89,7 @@ type recurrence struct {
 }
 
 func newRoutines(most int) *routines {
-	return &routines{most: most, open: map[routineKey]*recurrence{}}
+	return &routines{most: most, open: map[routineKey]*recurrence{}, foldedInto: folds{}}
 }
 
 // add lists a change, or counts it in the newest change of its routine.
@@ -103,6 +112,7 @@ func (r *routines) add(change *apijson.NotableChange, actor string) {
 	}
 	for _, older := range like.listed[1:] {
 		like.listed[0].Folded += 1 + older.Folded
+		r.foldedInto[older] = like.listed[0]
 		r.unlist(older)
 	}
 	like.listed = like.listed[:1]

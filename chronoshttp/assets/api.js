@@ -96,7 +96,7 @@ const keepDigits = (_, value, context) => (Number.isInteger(value) && !Number.is
 export const getExact = (path) => call('GET', path, { revive: keepDigits });
 
 // write is the way of every change. It asks the user before one that raises the feature level. isLong lifts its time limit.
-export const write = (method, path, body, headers, isLong) => keepingLevel((keep) => call(method, path, { body, changes: true, isLong, headers: { ...headers, ...keep } }));
+export const write = (method, path, body, headers, isLong) => keepingLevel((keep) => call(method, path, { body, changes: true, isLong, headers: { ...headers, ...keep, 'Chronos-By-Hand': 'true' } }));
 export const post = (path, body, headers, isLong) => write('POST', path, body, headers, isLong);
 
 export function query(params) {

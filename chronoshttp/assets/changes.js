@@ -11,8 +11,8 @@ const pageSize = 50; const rowBound = 1000;
 const views = [
   ['', 'All but routine changes', []],
   ['deployments', 'Deployments', ['deployed', 'declared', 'restored', 'recovered']],
-  ['jobs', 'Jobs', ['jobs.edited', 'jobs.deleted', 'jobs.paused', 'jobs.resumed']],
-  ['executions', 'Groups and executions', ['group.paused', 'group.resumed', 'group.scheduled', 'group.unscheduled', 'executions.canceled', 'executions.redriven', 'executions.retried', 'executions.dismissed', 'backfill.started', 'backfill.canceled', 'erased']],
+  ['jobs', 'Jobs', ['jobs.edited', 'jobs.deleted', 'jobs.paused', 'jobs.resumed', 'jobs.triggered', 'jobs.skipped', 'jobs.unskipped']],
+  ['executions', 'Groups and executions', ['group.paused', 'group.resumed', 'group.scheduled', 'group.unscheduled', 'executions.canceled', 'executions.redriven', 'executions.retried', 'executions.dismissed', 'executions.moved', 'executions.signaled', 'backfill.started', 'backfill.canceled', 'erased']],
   ['each', 'Job by job, with routine changes'],
 ];
 

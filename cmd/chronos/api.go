@@ -107,11 +107,11 @@ func (c *command) connectToServer() (*api, error) {
 	at.RawQuery = ""
 	at.Fragment = ""
 	out.base = strings.TrimSuffix(strings.TrimSuffix(at.String(), "/"), "/api/v1") + "/api/v1"
-	out.client = &http.Client{Transport: c.transport, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
+	out.client = &http.Client{Transport: byHand{cmp.Or(c.transport, http.DefaultTransport)}, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		return movedError(r.URL.Redacted())
 	}}
 	if !c.raiseLevel {
-		out.client.Transport = keepLevel{cmp.Or(c.transport, http.DefaultTransport)}
+		out.client.Transport = keepLevel{out.client.Transport}
 	}
 	// A person wants to see a failure at once, and may need this command because the scheduler is unavailable.
 	out.shared, err = chronosclient.New(chronosclient.Config{

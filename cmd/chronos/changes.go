@@ -18,9 +18,10 @@ func (c *command) changesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "changes", Short: "List deployments, bulk actions, edits and pauses",
 		Long: `List what has changed across jobs and who did it, newest first: deployments,
-bulk actions, edits and pauses. The creation of jobs and their routine removal
-are left out. A quick series of calls by one actor is one change. Of changes
-that keep recurring, only the newest is listed; --kind and --json list each.`,
+bulk actions, edits, pauses, skips and triggers by hand. The creation of jobs,
+their routine removal and a program's items are left out. A quick series of
+calls by one actor is one change. Of changes that keep recurring, only the
+newest is listed; --kind and --json list each.`,
 		Example: `  chronos changes
   chronos changes --until 14:05 -n 5
   chronos changes --since 48h --kind deployed`,
@@ -86,6 +87,8 @@ func (c change) summary() string {
 		"executions.canceled": "canceled " + runs, "executions.redriven": "redrove " + runs, "executions.retried": "retried " + runs + " early",
 		"executions.dismissed": "dismissed " + runs, "recovered": "recovered the cluster",
 		"group.scheduled": "set " + plural(c.Count, "schedule"), "group.unscheduled": "removed " + plural(c.Count, "schedule"),
+		"jobs.triggered": "triggered " + runs + " by hand", "jobs.skipped": "asked to skip the next run of " + jobs, "jobs.unskipped": "took back the skip of " + jobs,
+		"executions.moved": "moved " + runs + " to another time", "executions.signaled": "sent " + plural(c.Count, "signal"),
 		"backfill.started": "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
 	}[string(c.Kind)]
 	if !known { // a newer server has further kinds

@@ -13,6 +13,8 @@ import (
 type Scope struct {
 	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
 	KeepLevel bool
+	// ByHand says that a person makes the calls. NotableChanges then lists those, too, that are a program's routine.
+	ByHand bool
 	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups, Findings and the bulk calls. A bulk
 	// call asks about all jobs before its first change. Executions does not obey it. Simulate reads the schedules of
 	// groups only for these jobs.

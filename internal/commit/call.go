@@ -156,6 +156,7 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 	}
 	cmd.Actor = cmp.Or(cmd.Actor, c.Actor)
 	cmd.PartOf = c.notable()
+	cmd.ByHand = c.Scope.ByHand && c.log.Node().Level() >= raftfsm.Level10
 	c.identifyByRequest(cmd)
 	if cmd.Id == nil && needsID(cmd, all.Count) {
 		id := CommandID()

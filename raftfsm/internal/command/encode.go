@@ -44,7 +44,7 @@ type encoder struct {
 
 func (e *encoder) command(c *Command) {
 	isFrequent := c.GetFire() != nil || c.GetTrigger() != nil || c.GetFinish() != nil
-	if e.declines(!isFrequent || c.PartOf != nil || c.Guard != nil || len(c.unknownFields) > 0) {
+	if e.declines(!isFrequent || c.PartOf != nil || c.Guard != nil || c.ByHand || len(c.unknownFields) > 0) {
 		return
 	}
 	start := e.begin(1)

@@ -21,6 +21,7 @@ func TestEncoderMatchesReflection(t *testing.T) {
 		}
 		c.PartOf = nil
 		c.Guard = nil
+		c.ByHand = false
 		for _, rare := range []protoreflect.Name{"spans", "trace", "progress", "retry", "call_failure"} {
 			if f := body.Descriptor().Fields().ByName(rare); f != nil {
 				body.Clear(f)

@@ -158,12 +158,17 @@ func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error
 	unskipped := !endsByItself && !hasPassed && job.cancelSkip()
 	switch {
 	case !job.state.Paused && unskipped:
-		return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
+		return e.saveSkip(job)
 	case !job.state.Paused:
 		return &command.Result{Version: job.version()}, nil
 	}
 	if job.changedSinceProposed(c) { // the proposer computed the due times from an older state
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
+	}
+	if unskipped {
+		if err := e.auditLog().NoteSkip(job.id, false, e.cmd); err != nil {
+			return nil, err
+		}
 	}
 	dueDuringPause := c.Paused
 	if err := e.recordPassedDueTimes(job, dueDuringPause); err != nil {
@@ -274,6 +279,14 @@ func (e *entry) skipRun(job *jobState, c *command.SkipRun) (*command.Result, err
 	}
 	job.state.SkipDue = c.Due
 	job.state.SkipActor = e.cmd.Actor
+	return e.saveSkip(job)
+}
+
+// saveSkip stores that a job's next run is skipped, or is not skipped after all, and records who has asked for that.
+func (e *entry) saveSkip(job *jobState) (*command.Result, error) {
+	if err := e.auditLog().NoteSkip(job.id, job.state.SkipDue != 0, e.cmd); err != nil {
+		return nil, err
+	}
 	return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
 }
 

@@ -325,6 +325,8 @@ const (
 	lateItemsAreFollowed
 	// An event has the key of an item as numbers.
 	eventsPackItems
+	// The audit log has calls by hand, skips and the ends of timed pauses, and a series ends where another change undoes it.
+	auditLogHasLastWord
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -55,6 +55,7 @@ var noticedBy = map[levelRule]string{
 	triggersWaitBehindOverdue:      "level5-busy4059",
 	unlistedForgetsPreviousSuccess: "level5-groups5129",
 	unsuccessfulAreListed:          "level5-busy4059",
+	auditLogHasLastWord:            "level9-varied0",
 	itemsRepairNoRuns:              "level6-varied0",
 }
 

@@ -21,9 +21,22 @@ func (w Writer) NoteCommand(c *command.Command, res *command.Result) error {
 	case c.PartOf != nil:
 		return w.countInBulkAction(c, res)
 	}
-	// A cancel, a redrive or a group's schedule without an actor, and CancelTrigger, are a program's routine work, and
-	// are not recorded.
+	// A cancel, a redrive or a group's schedule without an actor is a program's routine work, and is not recorded. So are
+	// a trigger, its move or its cancellation, and a signal, unless a person has asked for them.
+	isByHand := c.ByHand && w.HasLastWord
 	switch b := c.Body.(type) {
+	case *command.Command_Trigger:
+		if isByHand {
+			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_TRIGGERED, Actor: c.Actor, Note: c.Note, Group: b.Trigger.Group}, b.Trigger.Job)
+		}
+	case *command.Command_MoveTrigger:
+		if isByHand {
+			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_MOVED, Actor: c.Actor}, b.MoveTrigger.Job)
+		}
+	case *command.Command_Signal:
+		if isByHand {
+			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_SIGNALED, Actor: c.Actor}, b.Signal.Job)
+		}
 	case *command.Command_PauseGroup:
 		return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_PAUSED, Actor: c.Actor, Note: c.Note, Group: b.PauseGroup.Group}, b.PauseGroup.Job)
 	case *command.Command_ResumeGroup:
@@ -43,11 +56,11 @@ func (w Writer) NoteCommand(c *command.Command, res *command.Result) error {
 			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_UNSCHEDULED, Actor: c.Actor, Group: b.UnscheduleGroup.Group}, b.UnscheduleGroup.Job)
 		}
 	case *command.Command_Cancel:
-		if c.Actor != "" && !b.Cancel.UnlessStarted {
+		if isByHand || (c.Actor != "" && !b.Cancel.UnlessStarted) {
 			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_CANCELED, Actor: c.Actor}, b.Cancel.Job)
 		}
 	case *command.Command_Redrive, *command.Command_MakeUp:
-		if c.Actor != "" {
+		if isByHand || c.Actor != "" {
 			return w.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_REDRIVEN, Actor: c.Actor}, cmp.Or(c.GetRedrive().GetJob(), c.GetMakeUp().GetJob()))
 		}
 	}

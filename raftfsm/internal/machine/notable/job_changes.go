@@ -17,12 +17,12 @@ var kindOfJobChange = map[command.ChangeKind]store.NotableKind{
 // command that is being applied. Report a deletion while the store still has the job as it was before.
 func (w Writer) NoteJobChange(c command.Change, cause *command.Command) error {
 	isCreation := c.Kind == command.JobPut && c.Replaces == 0
-	isUpkeep := cause.Actor == ChronosActor // such as the end of a timed pause, which can concern every job
+	isUpkeep := cause.Actor == ChronosActor && !(w.HasLastWord && cause.GetResume().GetExpectUntil() != 0) // the end of a timed pause is none
 	isInBulkAction := cause.PartOf != nil && !c.Self
 	if isCreation || isUpkeep || isInBulkAction {
 		return nil
 	}
-	if c.Kind == command.JobDeleted {
+	if isByHand := cause.ByHand && w.HasLastWord && !c.Self; c.Kind == command.JobDeleted && !isByHand {
 		if routine, err := w.isRoutineRemoval(c); routine || err != nil {
 			return err
 		}
@@ -43,4 +43,16 @@ func (w Writer) isRoutineRemoval(c command.Change) (bool, error) {
 	}
 	old, err := w.Tx.Job(c.Job)
 	return old.GetVersion() == 1 && old.Actor == c.Actor, err
+}
+
+// NoteSkip records that a command has asked to skip the next run of a job or, without skips, has taken that back.
+func (w Writer) NoteSkip(job string, skips bool, cause *command.Command) error {
+	if !w.HasLastWord || cause.Actor == ChronosActor {
+		return nil
+	}
+	like := &store.Notable{Kind: store.NotableKind_NOTABLE_UNSKIPPED, Actor: cause.Actor}
+	if skips {
+		like.Kind = store.NotableKind_NOTABLE_SKIPPED
+	}
+	return w.countInSeries(like, job)
 }

@@ -41,6 +41,9 @@ func (w Writer) findJoinable(kind store.NotableKind, fits func(*store.Notable) b
 // commands may join the record, it also gives the record its ID. The ID takes no sequence number, because a state
 // must still count as unused after a mere start.
 func (w Writer) makeRoomFor(n *store.Notable, joinable bool) error {
+	if err := w.endUndoneSeries(n.Kind); err != nil {
+		return err
+	}
 	list, err := w.Tx.NotableList(n.Kind)
 	if err != nil {
 		return err

@@ -18,9 +18,12 @@ func (w Writer) countInSeries(like *store.Notable, job string) error {
 	if !w.CountsSingleCalls {
 		return nil
 	}
+	isOvertaken := false
 	n, err := w.findJoinable(like.Kind, func(n *store.Notable) bool {
 		isRecent := n.At-seriesGap <= w.Now && w.Now <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
-		return isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group && n.Selection == like.Selection
+		fits := !isOvertaken && isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group && n.Selection == like.Selection
+		isOvertaken = isOvertaken || w.hasLastWordOn(n, job, like.Group)
+		return fits
 	})
 	if err != nil {
 		return err

@@ -23,6 +23,7 @@ type Writer struct {
 	Now     int64    // the proposer's clock, in Unix nanoseconds
 
 	CountsSingleCalls bool // calls for one job, group or execution are notable
+	HasLastWord       bool // the newest record about a thing says what was last done to it
 	Restoring         bool // a backup is being restored
 }
 

@@ -62,7 +62,7 @@ func (f *fixture) records() (all []*store.Notable) {
 	f.t.Helper()
 	f.endEntry()
 	f.must(f.st.View(func(r *store.Reader) (err error) {
-		for kind := store.NotableKind(0); kind <= store.NotableKind_NOTABLE_RECOVERED && err == nil; kind++ {
+		for kind := store.NotableKind(0); kind <= store.NotableKind_NOTABLE_SIGNALED && err == nil; kind++ {
 			err = r.NotableReverse(kind, store.NotableIDAbove(math.MaxInt64), func(n *store.Notable) bool {
 				all = append(all, n)
 				return true
