@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/ledger/backlog"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -30,7 +31,7 @@ func (l *look) checkPause(j *job) {
 		f.Repair = "fix the cause, then: chronos resume " + j.id
 		f.setFailure(l.newestFailure(j))
 	default:
-		how := l.howForgotten(st.PausedAt, l.heldSince(j))
+		how := l.howForgotten(st.PauseActor, st.PausedAt, l.heldSince(j), 0)
 		if how == "" {
 			return
 		}
@@ -42,7 +43,7 @@ func (l *look) checkPause(j *job) {
 	l.add(f)
 }
 
-// heldSince estimates since when the pause of a job holds due work. It returns 0 if the pause holds none.
+// heldSince returns a time by which the pause of a job holds due work. It returns 0 if the pause has none to hold.
 func (l *look) heldSince(j *job) (since int64) {
 	if j.state.WaitingTriggers > 0 {
 		l.noteRead(l.r.WaitingTriggers(j.id, store.TriggerEntry{}, func(first store.TriggerEntry) (bool, error) {
@@ -56,17 +57,26 @@ func (l *look) heldSince(j *job) (since int64) {
 	if j.unfinished() == 0 {
 		return since
 	}
-	if due := j.kind.backlogSince(); due != 0 {
-		return min(due, cmp.Or(since, due))
+	counter := backlog.Counter{Reader: l.r, Now: l.now, Budget: neighborsRead}
+	held, err := counter.OfJob(j.id, j.state)
+	l.noteRead(err)
+	l.cost += recordCost * (neighborsRead - counter.Budget)
+	if held > 0 || (counter.IsFloor && j.kind.Backlog() > 0) {
+		return l.now
 	}
 	return since
 }
 
-// howForgotten describes a pause without an end that is old, or has held due work for long. It returns "" for any other.
-func (l *look) howForgotten(pausedAt, heldSince int64) string {
-	how := "for " + span(l.age(pausedAt)) + ", without an end"
+// howForgotten describes a pause without an end that is old, or has held due work for the time patience. It returns ""
+// for any other.
+func (l *look) howForgotten(actor string, pausedAt, heldSince int64, patience time.Duration) string {
+	how := "for " + span(l.age(pausedAt))
+	if actor != "" {
+		how += " by " + actor
+	}
+	how += ", without an end"
 	switch {
-	case heldSince != 0 && l.hasLasted(max(pausedAt, heldSince), longWait):
+	case heldSince != 0 && l.hasLasted(max(pausedAt, heldSince), patience):
 		return how + ", and due work waits"
 	case l.hasLasted(pausedAt, oldPause):
 		return how
@@ -95,7 +105,7 @@ func (l *look) noteGroupPause(j *job, group string, pause *store.GroupPause, hel
 		all.began = map[string]int64{}
 	}
 	all.began[group] = pausedAt
-	if how := l.howForgotten(pausedAt, heldSince); how != "" && pausedAt >= all.began[all.group] {
+	if how := l.howForgotten(pause.Actor, pausedAt, heldSince, longWait); how != "" && pausedAt >= all.began[all.group] {
 		all.group = group
 		all.how = how
 		all.inAllJobs = pause.Inherited

@@ -19,19 +19,21 @@ func TestPauseOfAJob(t *testing.T) {
 		s.want(9*day, "")
 	})
 	for name, wait := range map[string]store.Wait{"an execution": store.Wait_WAIT_PAUSE, "a trigger whose time has come": store.Wait_WAIT_TRIGGER} {
-		rule(t, "it has held "+name+" for five minutes", func(s *state) {
+		rule(t, "it is named as soon as it holds "+name, func(s *state) {
 			j := s.queue()
 			j.pause(0)
-			j.item(hour).wait(wait)
+			j.state.PauseActor = "ann"
 			j.item(9 * hour).wait(store.Wait_WAIT_TRIGGER)
-			s.wantFrom(hour+5*minute, "paused job").says("and due work waits")
+			s.want(hour, "")
+			s.change(func() { j.item(hour).wait(wait) })
+			s.want(hour, "paused job").says("by ann, without an end, and due work waits")
 		})
 	}
-	rule(t, "older work counts from the pause", func(s *state) {
+	rule(t, "older work counts at once", func(s *state) {
 		j := s.queue()
 		j.item(-hour).wait(store.Wait_WAIT_PAUSE)
 		j.pause(0)
-		s.wantFrom(5*minute, "paused job")
+		s.want(0, "paused job")
 	})
 	rule(t, "it does not hold the backlog of another job", func(s *state) {
 		s.queue().pause(0)

@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/ledger/kinds"
@@ -136,11 +137,26 @@ func (l *look) checkLine(x, first *execution) {
 
 // isBehind reports whether work like x that is due since a time has waited long, and will not be done soon.
 func (l *look) isBehind(x *execution, since int64) bool {
-	return l.hasHeldUp(x, since) && !l.endsSoon(x.job.kind) && !l.wasJustResumed(x.job)
+	return l.hasHeldUp(x, since) && !l.endsSoon(x.job.kind) && !l.wasJustResumed(x.job) && !l.wasGroupJustResumed(x)
 }
 
 // wasJustResumed reports whether the backlog that a pause has left has no pace yet.
 func (l *look) wasJustResumed(j *job) bool { return !l.hasLasted(l.resumedAt(j), paceKnownAfter) }
+
+// wasGroupJustResumed is wasJustResumed for the group of an execution. Only the audit log has the time of that resume.
+func (l *look) wasGroupJustResumed(x *execution) (was bool) {
+	if x.Group == "" {
+		return false
+	}
+	read := 0
+	l.noteRead(l.r.NotableReverse(store.NotableKind_NOTABLE_GROUP_RESUMED, store.NotableIDAbove(math.MaxInt64), func(n *store.Notable) bool {
+		isRecent := !l.hasLasted(n.LastAt, paceKnownAfter)
+		was = isRecent && n.Group == x.Group
+		read++
+		return isRecent && !was && read < neighborsRead
+	}))
+	return was
+}
 
 // resumedAt returns the time of a resume among the newest changes of a job, 0 if there is none.
 func (l *look) resumedAt(j *job) (at int64) {
