@@ -27,7 +27,7 @@ var ofOthers = regexp.MustCompile(`(?i)hr/|SECRET`)
 // have to be refused.
 var aimedBodies = map[string][]string{
 	"search": nil, "listScheduledJobs": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
-	"listKinds": nil, "listActivity": nil, "listGroups": nil, "listGroupJobs": nil,
+	"listKinds": nil, "listActivity": nil, "listGroups": nil, "listGroupJobs": nil, "listHolds": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,

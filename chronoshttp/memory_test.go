@@ -29,6 +29,7 @@ var widestRequests = map[string][]string{
 	"cancelExecutions":  {"?stage=waiting"},
 	"redriveExecutions": {"?stage=failed"},
 	"retryExecutions":   {"?stage=waiting"},
+	"listHolds":         {""},
 	"listGroups":        {"", "?oldest=true", "?kind=digest"},
 	"search":            {"?q=7", "?q=none"},
 	"simulate":          {`{}`, `{"sample": 10000000, "triggers": true}`},

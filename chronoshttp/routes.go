@@ -57,7 +57,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, allJobsPauseRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, payloadCheckRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, allJobsPauseRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, signalRoutes, memberRoutes, levelRoutes, searchRoutes, notableRoutes, findingRoutes, holdRoutes, payloadCheckRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{

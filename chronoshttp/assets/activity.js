@@ -7,7 +7,7 @@ import { failedIn } from './failure_counts.js';
 import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
 import { groupsHref } from './groups.js';
 import { markList, placeMarks, readMarks } from './marks.js';
-import { attempts, compact, failed, failedAttempts, succeeded, sum } from './numbers.js';
+import { attempts, compact, failed, failedAttempts, outcomes, succeeded, sum } from './numbers.js';
 
 // periods have the name in the address, the label, the parameters of the API, and what one bar stands for.
 const periods = [['1h', 'Hour', '1h', '1m', 'minute'], ['24h', 'Day', '24h', '15m', '15 minutes'], ['7d', 'Week', '168h', '2h', '2 hours']];
@@ -63,19 +63,22 @@ export function activityCard(kind, changed) {
     return { items: activity.items, per, marks: await readMarks(activity.items[0].from) };
   }
 
-  // show draws the result of read. backlog is the current backlog.
-  function show(found, backlog) {
+  // show draws the result of read. kinds are those that it is about, with their held work.
+  function show(found, kinds) {
     ({ items, marks } = found);
     const good = sum(items, succeeded); const bad = sum(items, failed); const retried = sum(items, (a) => a.retried); const { from, to } = extent(items);
-    const figure = (key, value, name, href) => h('a', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
+    const backlog = sum(kinds, (k) => k.backlog); const held = sum(kinds, (k) => k.held);
+    const hasLines = kinds.some((k) => k.backlog > 0 && k.waiting.overlap > 0); // the page of groups lacks what waits for a node or a key
+    const figure = (key, value, name, href) => h(href ? 'a' : 'span', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
       h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
     const ended = (stage) => executionsHref({ kind, stage, ended: period[0] });
     swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, failedIn(period[0]), ended('failed')),
-      retried > 0 && figure('retry', retried, 'retried', executionsHref({ kind, stage: 'retrying' })), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
-    plot.show([middles(items), ...[attempts, failedAttempts, failed].map((of) => items.map((a) => of(a) || null)), items.map((a) => a.backlog)], {
+      retried > 0 && figure('retry', retried, 'retried'), figure('queue', backlog, 'backlog now', hasLines ? groupsHref({ kind }) : executionsHref({ kind, stage: 'waiting' })),
+      held > 0 && figure('held', held, 'held by a pause'));
+    plot.show([middles(items), ...[outcomes, failedAttempts, failed].map((of) => items.map((a) => of(a) || null)), items.map((a) => a.backlog)], {
       from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. Chronos retried ${plural(retried, 'attempt')}. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
     });
-    swap(units, h('span', null, `per ${found.per}`), h('span', null, 'backlog'));
+    swap(units, h('span', null, `per ${found.per}`), h('span', null, held > 0 ? 'backlog and held work' : 'backlog'));
     swap(changes, markList(marks));
   }
 

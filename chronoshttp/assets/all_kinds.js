@@ -4,8 +4,9 @@ import { complainIn, h, swap } from './dom.js';
 import { get } from './api.js';
 import { activityCard } from './activity.js';
 import { byJobCard } from './by_job.js';
+import { readHolds, withHolds } from './held.js';
 import { kindLink } from './kinds.js';
-import { readKinds, sum, whyNotCounted } from './numbers.js';
+import { readKinds, whyNotCounted } from './numbers.js';
 import { periodPlots } from './period_plots.js';
 
 export function allKindsPage() {
@@ -18,13 +19,13 @@ export function allKindsPage() {
   async function update() {
     const mine = ++turn;
     const st = await get('/cluster');
-    const kinds = await readKinds(st); const graph = kinds && await activity.read();
+    const kinds = await readKinds(st); const [graph, holds] = kinds ? await Promise.all([activity.read(), readHolds()]) : [];
     if (mine !== turn) return; // the period has changed since
     swap(error);
     swap(links, kinds ? kinds.map((k) => kindLink(k.name)) : whyNotCounted(st));
     graphs.hidden = !graph;
     if (graph) {
-      activity.show(graph, sum(kinds, (k) => k.backlog));
+      activity.show(graph, withHolds(kinds, holds));
       times.show(graph.items);
     }
     await byJob.update();

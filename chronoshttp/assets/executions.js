@@ -5,6 +5,7 @@ import { pageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { trueCounts } from './true_counts.js';
 import { bulkBar } from './bulk.js';
+import { amountText, countTaken } from './bulk_counts.js';
 import { groupNotice } from './groups.js';
 import { withPayloads } from './item.js';
 import { ledger } from './ledger.js';
@@ -136,14 +137,14 @@ export function executionsPage() {
     const scope = scopeOf(asked); const selection = selectionOf(asked);
     const ask = (method, params) => get(`/executions:${method}${query(params)}`, signal);
     const causesOf = !asked.payload && ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
-    const [counts, found, errors, narrowed, replaced, dismissed, ofGroup, inTruth, dueTimes] = await Promise.all([
+    const [counts, found, errors, narrowed, replaced, dismissed, ofGroup, inTruth, dueTimes, taken] = await Promise.all([
       ask('counts', scope), most('/executions', withPayloads(selection), rows, signal),
       causesOf && !asked.error && ask('errors', { ...selectionOf(causesOf), limit: groups }),
       ['error', 'status', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)].some((name) => asked[name]) && ask('counts', selection),
       asked.stage === 'failed' && ask('counts', { ...selection, replaced: true }),
       asked.stage === 'failed' && !asked.owed && ask('counts', { ...selection, dismissed: true }),
       asked.group && groupNotice(asked.job, asked.group, again), trueCounts(asked),
-      asked.never_ran && countNeverRan(selection, signal),
+      asked.never_ran && countNeverRan(selection, signal), countTaken(selection, signal),
     ]);
     if (signal.aborted) return; // a newer read has begun
     swap(error);
@@ -161,7 +162,7 @@ export function executionsPage() {
     swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
     swap(group, ofGroup);
     swap(truth, inTruth);
-    drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0, dismissed ? dismissed.failed.count : 0, countOf(counts, '').count);
+    drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0, dismissed ? dismissed.failed.count : 0, countOf(counts, '').count, taken);
   }
 
   // actOn returns the button for all executions of a filter, if their stage has an action.
@@ -186,11 +187,11 @@ export function executionsPage() {
         : `These are the most frequent of ${plural(errors.groups, 'error')}.`));
   }
 
-  // drawList shows n executions. The button for all leaves out the replaced ones among them.
-  function drawList(asked, found, n, replaced, dismissed, inAllStages) {
+  // drawList shows n executions. taken counts those that the buttons run.
+  function drawList(asked, found, n, replaced, dismissed, inAllStages, taken) {
     const hasExpired = asked.expired === 'true';
-    const all = n.count_is_floor ? 'all' : replaced ? `the other ${count(n.count - replaced)}` : n.count === 1 ? 'it' : `all ${count(n.count)}`;
-    const label = (action) => (action === 'cancel' ? `Cancel ${all}` : asked.never_ran ? `Run ${all} now` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
+    const all = replaced && taken.count > 0 && taken.count === n.count - replaced && !n.count_is_floor ? `the other ${count(taken.count)}` : amountText(n, taken);
+    const label = (action) => (action === 'cancel' ? `Cancel ${amountText(n)}` : asked.never_ran ? `Run ${all} now` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
     swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, nounOf(asked))}${asked.never_ran ? ' to run' : ''}`),
       h('p', { class: 'faint' }, inWords(asked), asked.awaited_by && [' ', h('a', { href: executionHref(asked.awaited_by), 'data-key': 'parent' }, 'Show the parent')], asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
       replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`),

@@ -6,12 +6,14 @@ import { activityCard } from './activity.js';
 import { byJobCard } from './by_job.js';
 import { about, findingMark, findingsCard, readFindings } from './findings.js';
 import { groupsCard, readGroups } from './groups.js';
+import { heldCard, readHolds, withHolds } from './held.js';
 import { withPayloads } from './item.js';
 import { urgentOfJob } from './job_alarms.js';
-import { jobsHref, kindName, trendOf, withGroups } from './kinds.js';
+import { isMostlyHeld, jobsHref, kindName, trendOf, withGroups } from './kinds.js';
 import { ledger } from './ledger.js';
 import { ageOf, medianOf, readKinds, takes, whyNotCounted } from './numbers.js';
 import { periodPlots } from './period_plots.js';
+import { withPostponed } from './postponed.js';
 import { jobState, waitNames, whenText } from './status.js';
 import { tile } from './tiles.js';
 
@@ -23,7 +25,7 @@ export function kindPage(name) {
   const jobs = h('section', { class: 'card', id: 'jobs', hidden: true }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
   const again = () => update().catch(complainIn(error));
   const attention = findingsCard(); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
-  const byJob = byJobCard(name, again);
+  const byJob = byJobCard(name, again); const held = heldCard();
 
   async function update() {
     const mine = ++turn;
@@ -35,18 +37,20 @@ export function kindPage(name) {
         : h('p', { class: 'notice' }, whyNotCounted(st), ' ', h('a', { href: '#/' }, 'See the overview')));
       return;
     }
-    const [graph, lines, findings, newest] = await Promise.all([activity.read(), readGroups(name), readFindings(), get(`/executions${query(withPayloads({ kind: name, limit: rows }))}`)]);
+    const [graph, waiting, holds, counted, findings, newest] = await Promise.all([activity.read(), readGroups(name), readHolds(name), withPostponed([found]), readFindings(),
+      get(`/executions${query(withPayloads({ kind: name, limit: rows }))}`)]);
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error); swap(absent);
     body.hidden = false;
-    const [kind] = withGroups([found], lines.all);
+    const [kind] = withGroups(withHolds(counted, holds), waiting.all);
+    held.show(holds);
     attention.show(about(findings, 'kind', name), kinds);
     swap(links, h('a', { href: jobsHref({ kind: name }), 'data-key': 'jobs' }, plural(kind.jobs, 'job')), h('a', { href: executionsHref({ kind: name }), 'data-key': 'executions' }, 'Executions'),
       h('a', { href: executionsHref({ kind: name, stage: 'failed' }), 'data-key': 'failures' }, 'Failures by error'));
     swap(tiles, stateOf(kind));
-    activity.show(graph, kind.backlog);
-    groups.show(lines);
+    activity.show(graph, [kind]);
+    groups.show(waiting);
     times.show(graph.items);
     swap(runs, listHead('Newest executions', h('a', { href: executionsHref({ kind: name }), 'data-key': 'all executions' }, 'Search and filter')),
       newest.items.length ? ledger('Executions, newest first', newest.items, { after: again }) : empty('No executions are kept'));
@@ -58,7 +62,7 @@ export function kindPage(name) {
     await byJob.update();
   }
 
-  const body = h('div', { hidden: true }, attention.node, tiles, activity.node, groups.node, times.node, byJob.node, jobs, runs);
+  const body = h('div', { hidden: true }, attention.node, held.node, tiles, activity.node, groups.node, times.node, byJob.node, jobs, runs);
   return {
     title: kindName(name), error, update, leave: () => { activity.stop(); times.stop(); byJob.stop(); },
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/' }, 'Overview'), ' / ', h('span', { 'aria-current': 'page' }, kindName(name))),
@@ -68,14 +72,26 @@ export function kindPage(name) {
 
 const listHead = (title, link) => h('div', { class: 'listhead' }, h('div', null, h('h2', null, title)), h('div', { class: 'links' }, link));
 
+// causesOf says what the backlog waits for. The counts by cause include the held work, most of which waits for a pause or a turn.
+function causesOf(kind) {
+  const waiting = { ...kind.waiting, batch: 0 }; let { held } = kind;
+  for (const what of ['paused', 'instant', 'overlap', 'key', 'room']) {
+    const n = Math.min(held, waiting[what] ?? 0);
+    waiting[what] -= n; held -= n;
+  }
+  return Object.entries(waiting).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a).map(([what, n]) => `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`);
+}
+
+const lines = (...texts) => texts.filter(Boolean).map((text) => h('div', null, text));
+
 function stateOf(kind) {
-  const earlier = medianOf(kind.last_week);
-  const causes = Object.entries(kind.waiting).filter(([what, n]) => n > 0 && what !== 'batch').sort(([, a], [, b]) => b - a).map(([what, n]) => h('div', null, `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`));
+  const earlier = medianOf(kind.last_week); const hasAge = kind.backlog > 0 && !isMostlyHeld(kind);
   return [
-    tile('Backlog', count(kind.backlog), causes),
-    tile('Oldest', kind.backlog ? span(ageOf(kind)) : '–', kind.backlog > 0 && trendOf(kind).text),
-    tile('Running', count(kind.running), kind.retrying > 0 && `${plural(kind.retrying, 'waits', 'wait')} for a retry`),
-    tile('Booked for later', count(kind.booked), [kind.waiting.batch > 0 && h('div', null, `${plural(kind.waiting.batch, 'waits', 'wait')} for a batch to fill`), kind.sleeping > 0 && plural(kind.sleeping, 'sleeps', 'sleep')]),
+    tile('Backlog', count(kind.backlog), lines(...causesOf(kind), kind.held > 0 && `${count(kind.held)} more held by a pause`)),
+    tile('Oldest', hasAge ? span(ageOf(kind)) : '–', hasAge && trendOf(kind).text),
+    tile('Running', count(kind.running), lines(kind.retrying > 0 && `${plural(kind.retrying, 'waits', 'wait')} for a retry`, kind.postponed > 0 && `${count(kind.postponed)} postponed`)),
+    tile('Booked for later', count(kind.booked), lines(kind.waiting.batch > 0 && `${plural(kind.waiting.batch, 'waits', 'wait')} for a batch to fill`,
+      kind.sleeping > 0 && `${plural(kind.sleeping, 'sleeps, or waits', 'sleep, or wait')} for a signal or children`)),
     tile('Takes, median', takes(kind) ?? '–', earlier && `${earlier} last week`),
   ];
 }

@@ -4,6 +4,7 @@ import { clock, count, failures, h, kindHref, now, plural, relative, span, table
 import { query } from './api.js';
 import { failedIn } from './failure_counts.js';
 import { about, findingMark } from './findings.js';
+import { heldText } from './held.js';
 import { ageOf, attempts, failed, failedAttempts, medianOf, recentOf, rounded, share, sum, takes } from './numbers.js';
 
 const specialNames = new Map([['*', 'all other handlers'], ['webhook:', 'webhooks with secret URLs']]);
@@ -12,20 +13,18 @@ export const kindName = (name) => specialNames.get(name) ?? name;
 export const kindLink = (name) => h('a', { href: kindHref(name), class: 'id', 'data-key': `kind ${name}` }, kindName(name));
 export const jobsHref = (filter) => `#/jobs${query(filter)}`;
 
-const isBlocked = ({ blocker: x }) => Boolean(x) && (x.stage === 'retrying' || failures.includes(x.status));
+const isBlocked = ({ blocker: x, paused }) => Boolean(x) && ((x.stage === 'retrying' && !paused) || failures.includes(x.status));
 
-// withGroups adds to each kind how much of its backlog is in groups that are blocked, and in those that are paused. The
-// first item of a paused group is a part of the backlog, too.
-export const withGroups = (kinds, groups) => kinds.map((k) => {
-  const own = groups.filter((g) => g.kind === k.name);
-  return { ...k, blocked: sum(own.filter(isBlocked), (g) => g.backlog), held: sum(own.filter((g) => g.paused && !isBlocked(g)), (g) => g.backlog + 1) };
-});
+// withGroups adds to each kind how much of its backlog is in groups that are blocked.
+export const withGroups = (kinds, groups) => kinds.map((k) => ({ ...k, blocked: sum(groups.filter((g) => g.kind === k.name && isBlocked(g)), (g) => g.backlog) }));
+
+// isMostlyHeld reports whether the age and the growth of a kind are those of held work.
+export const isMostlyHeld = (kind) => kind.held > 0 && kind.held >= kind.backlog;
 
 // trendOf says whether a backlog grows or shrinks. If most of the backlog is stuck, its pace says nothing about its end.
 export function trendOf(kind) {
-  const { backlog: all, waiting: { paused = 0, instant = 0 } } = kind; const perMinute = kind.growth * 60;
-  if (kind.blocked > all / 2) return { sign: '■', text: 'blocked' };
-  if (Math.max(kind.held, paused + instant) > all / 2) return { sign: '‖', text: 'held by a pause' };
+  const perMinute = kind.growth * 60;
+  if (kind.blocked > kind.backlog / 2) return { sign: '■', text: 'blocked' };
   if (kind.done_at) return { sign: '↘', text: doneText(new Date(Math.max(Date.parse(kind.done_at), now() + 1000))) };
   return perMinute >= 0.5 ? { sign: '↗', text: `grows by ${rounded(perMinute)} a minute` } : { sign: '→', text: 'does not shrink' };
 }
@@ -36,13 +35,16 @@ const none = () => h('span', { class: 'faint none' }, '–');
 const figure = (text, tone) => h('span', { class: `num ${tone || ''}` }, text);
 
 // hasTrend reports whether a backlog is old enough to have one.
-export const hasTrend = (kind) => ageOf(kind) >= 10_000;
+export const hasTrend = (kind) => ageOf(kind) >= 10_000 && !isMostlyHeld(kind);
+
+const signed = (sign, text) => h('span', { class: 'faint' }, h('span', { 'aria-hidden': 'true' }, `${sign} `), text);
 
 function backlog(kind) {
-  if (!kind.backlog) return [none(), none(), none()];
-  if (!hasTrend(kind)) return [figure(count(kind.backlog)), figure(`${Math.round(ageOf(kind) / 1000)} s`), none()];
+  const held = kind.held > 0 && h('div', null, signed('‖', heldText(kind.held)));
+  if (!kind.backlog || isMostlyHeld(kind)) return [kind.backlog ? figure(count(kind.backlog)) : none(), none(), held || none()];
+  if (!hasTrend(kind)) return [figure(count(kind.backlog)), figure(`${Math.round(ageOf(kind) / 1000)} s`), held || none()];
   const trend = trendOf(kind);
-  return [figure(count(kind.backlog), 'strong'), figure(span(ageOf(kind))), h('span', { class: 'faint' }, h('span', { 'aria-hidden': 'true' }, `${trend.sign} `), trend.text)];
+  return [figure(count(kind.backlog), 'strong'), figure(span(ageOf(kind))), [signed(trend.sign, trend.text), held]];
 }
 
 // rates returns how many attempts end, and how many of them fail, whether or not a retry follows.
@@ -63,7 +65,7 @@ function durations(kind, findings) {
 export function byUrgency(kinds, findings = []) {
   const named = findings.map((f) => f.subject.kind);
   const place = (k) => (named.includes(k.name) ? named.indexOf(k.name) : named.length);
-  return kinds.toSorted((a, b) => place(a) - place(b) || failedAttempts(b.last_hour) - failedAttempts(a.last_hour) || hasTrend(b) - hasTrend(a) || attempts(b.last_day) - attempts(a.last_day));
+  return kinds.toSorted((a, b) => place(a) - place(b) || failedAttempts(b.last_hour) - failedAttempts(a.last_hour) || hasTrend(b) - hasTrend(a) || Boolean(b.held) - Boolean(a.held) || attempts(b.last_day) - attempts(a.last_day));
 }
 
 const right = (name) => ({ name, class: 'right' });

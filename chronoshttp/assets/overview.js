@@ -5,9 +5,11 @@ import { get, query } from './api.js';
 import { activityCard } from './activity.js';
 import { about, findingsCard, readFindings, verdictOf } from './findings.js';
 import { groupsHref, groupsTable, readGroups } from './groups.js';
+import { heldCard, readHolds, withHolds } from './held.js';
 import { newJobLink } from './job_actions.js';
 import { byUrgency, hasTrend, kindsTable, withGroups } from './kinds.js';
 import { failedAttempts, ifCounted, sum, whyNotCounted } from './numbers.js';
+import { withPostponed } from './postponed.js';
 import { readScheduled, scheduledTable } from './scheduled.js';
 import { followSearch, searchable } from './search.js';
 
@@ -19,27 +21,28 @@ export function overviewPage() {
   const kept = h('section', { class: 'card', id: 'kept', hidden: true }); const work = h('section', { class: 'card flush', id: 'kinds', 'aria-label': 'Handlers', hidden: true });
   const timetable = h('section', { class: 'card flush', id: 'scheduled', 'aria-label': 'Scheduled jobs', hidden: true });
   const again = () => update().catch(complainIn(error));
-  const attention = findingsCard(); const activity = activityCard(undefined, again);
+  const attention = findingsCard(); const held = heldCard(); const activity = activityCard(undefined, again);
   activity.node.hidden = true;
 
   async function read(found) {
     const status = get('/cluster');
-    const numbers = status.then(async (st) => await ifCounted(st, () => Promise.all([get('/kinds'), activity.read()])) || [{ items: [] }, null, await readKept()]);
-    const scheduled = Promise.all([found, numbers]).then(([findings, [kinds]]) => readScheduled(findings, kinds.items, allScheduled ? scheduledAtMost : scheduledAtFirst));
-    return Promise.all([found, status, readGroups(), scheduled, numbers]);
+    const numbers = status.then(async (st) => await ifCounted(st, () => Promise.all([get('/kinds').then(({ items }) => withPostponed(items)), activity.read()])) || [[], null, await readKept()]);
+    const scheduled = Promise.all([found, numbers]).then(([findings, [kinds]]) => readScheduled(findings, kinds, allScheduled ? scheduledAtMost : scheduledAtFirst));
+    return Promise.all([found, status, readGroups(), readHolds(), scheduled, numbers]);
   }
 
   async function update() {
     const mine = ++turn; const found = readFindings();
-    const [findings, st, groups, scheduled, [{ items }, graph, history]] = await read(found).catch(async (e) => {
+    const [findings, st, groups, holds, scheduled, [items, graph, history]] = await read(found).catch(async (e) => {
       judge(await found.catch(() => null)); // a finding may say why the rest cannot be read
       throw e;
     });
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error);
-    const kinds = byUrgency(withGroups(items, groups.all), findings);
+    const kinds = byUrgency(withGroups(withHolds(items, holds), groups.all), findings);
     judge(findings, st, kinds);
+    held.show(holds);
     swap(facts, factsOf(st, graph && kinds).flatMap((fact, i) => [i > 0 && ' · ', h('span', { class: 'nowrap' }, fact)]));
     drawScheduled(scheduled, findings, kinds);
     activity.node.hidden = !graph || !kinds.length; kept.hidden = Boolean(graph); work.hidden = !graph && !groups.largest.length;
@@ -47,7 +50,7 @@ export function overviewPage() {
       swap(kept, keptCounts(history, st));
       swap(work, groupsTable(groups.largest, again), h('p', { class: 'foot' }, h('a', { href: groupsHref({}) }, 'All groups that wait')));
     } else if (kinds.length) {
-      activity.show(graph, sum(kinds, (k) => k.backlog));
+      activity.show(graph, kinds);
       drawKinds(kinds.filter((k) => needsRow(k, scheduled, findings)), findings);
     } else {
       swap(work, empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'), h('p', { class: 'foot first' }, newJobLink()));
@@ -82,7 +85,7 @@ export function overviewPage() {
     node: h('div', { class: 'overview' },
       h('div', { class: 'head' }, h('div', null, verdict, facts),
         h('form', { role: 'search', on: { submit: (e) => { e.preventDefault(); followSearch(search); } } }, search)),
-      error, h('div', { class: 'pair' }, attention.node, activity.node, kept), work, timetable),
+      error, h('div', { class: 'pair' }, attention.node, activity.node, kept), held.node, work, timetable),
   };
 }
 
@@ -93,7 +96,7 @@ const foldButton = (what, open, label, click) => h('p', { class: 'foot' },
 function needsRow(kind, scheduled, findings) {
   const rows = scheduled.items.filter((job) => job.kind === kind.name);
   if (rows.length === kind.jobs && rows.some((job) => job.schedules > 0)) return false; // such a row has the backlog and the findings of its kind
-  const hasItems = kind.backlog + kind.retrying + kind.booked > kind.jobs;
+  const hasItems = kind.backlog + kind.held + kind.retrying + (kind.postponed ?? 0) + kind.sleeping + kind.booked > kind.jobs;
   const hasOwnFinding = about(findings, 'kind', kind.name).some((f) => f.code === 'slower' || !rows.some((job) => job.id === f.subject.job));
   return scheduled.kinds[kind.name] !== kind.jobs || hasItems || kind.last_hour.retried > 0 || hasOwnFinding;
 }

@@ -25,7 +25,8 @@ export function repairOf({ code, subject, since, selection }, kinds) {
   const scope = isLarge(subject.kind, kinds) ? { kind: subject.kind } : { job: subject.job };
   // Without a selection, nothing says whether the work has expired, so the link advises nothing.
   const ended = (filter) => ['See the executions', executionsHref({ ...filter, ended: 'between', from: localTime(new Date(since)) })];
-  const inStage = (stage) => (selection ? [selection.expired ? 'Dismiss' : 'Repair or dismiss', executionsHref({ ...filterOf(selection), stage })] : ended({ ...scope, stage }));
+  // A finding counts no dismissed failures, and owed leaves them out of the list.
+  const inStage = (stage) => (selection ? [selection.expired ? 'Dismiss' : 'Repair or dismiss', executionsHref({ ...filterOf(selection), stage, ...(stage === 'failed' && !selection.status && { owed: true }) })] : ended({ ...scope, stage }));
   switch (code) {
     case 'failing': return subject.job && !subject.execution ? ofJob(subject) : inStage('failed');
     case 'dropped': return inStage('other');

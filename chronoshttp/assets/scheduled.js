@@ -35,7 +35,7 @@ const findingsOf = (job, findings) => [...about(findings, 'job', job.id), ...abo
 // figuresOf stands in for the row of a kind. Its failures are left out if they may be those of another job.
 function figuresOf(kind) {
   const failures = kind?.jobs === 1 ? failed(kind.last_hour) : 0;
-  const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`,
+  const text = [kind?.backlog > 0 && `backlog ${count(kind.backlog)}`, kind?.held > 0 && `${count(kind.held)} held`, kind?.retrying > 0 && `${count(kind.retrying)} to retry`,
     failures > 0 && `${count(failures)} ${failedIn('1h')}`].filter(Boolean).join(', ');
   return text && [' · ', h('a', { href: kindHref(kind.name) }, text)];
 }

@@ -20,6 +20,7 @@ import (
 type kind struct {
 	apijson.Kind
 
+	held    int     // runs that a pause holds; api.holds takes them out of Backlog
 	finding finding // the most urgent, if it has one; rankKinds sets it
 }
 
@@ -36,8 +37,8 @@ func (a activity) endedAs(statuses ...string) (n int) {
 func (a activity) failed() int { return a.endedAs(unsuccessful...) }
 func (a activity) ran() int    { return a.failed() + a.Ended["succeeded"] }
 
-// attempts counts the attempts that have succeeded or failed, also if they are tried again.
-func (a activity) attempts() int { return a.ran() + a.Retried }
+// attempts also counts those that end in a sleep, a wait, a postponement or a cancellation. A lost attempt has no duration.
+func (a activity) attempts() int { return max(a.ran()+a.Retried, a.Run.Count-a.Spared+a.Ended["lost"]) }
 
 // enoughAttempts are the fewest attempts whose median is meaningful.
 const enoughAttempts = 5
@@ -106,13 +107,14 @@ func (c *command) kindsCommand() *cobra.Command {
 other commands. Those with a finding come first.
 
   FINDING  the code of the most urgent; "chronos status" explains it
-  BACKLOG  runs that are due and have not started
+  BACKLOG  runs that are due and have not started, without the held ones
   OLDEST   for how long the oldest of them has been due
   ENDS     when the backlog ends, at the pace of the last five minutes
   RATE     attempts a minute, over the last five minutes
   FAILED   the share of the failed ones, also if they are tried again
   TAKES    the median duration in those minutes; of rare runs, in an hour or day
   WAS      that in the week before the last day
+  HELD     runs that are due, and that a pause holds
   BOOKED   runs for a later time
   ASLEEP   runs whose handlers sleep, or wait for a signal or their children`,
 		Example: `  chronos kinds
@@ -131,6 +133,9 @@ other commands. Those with a finding come first.
 			if c.json {
 				return c.printJSON(map[string]json.RawMessage{"items": whole})
 			}
+			if _, err := a.holds(cmd.Context(), kinds); err != nil {
+				return err
+			}
 			found, err := a.findings(cmd.Context())
 			if err != nil {
 				return err
@@ -143,10 +148,10 @@ other commands. Those with a finding come first.
 
 // kindsTable makes a table with a row for each kind. It leaves out the columns in which no kind has a value.
 func (c *command) kindsTable(kinds []kind) *table {
-	t := c.table([]string{"FINDING", "HANDLER"}, "HANDLER", "BACKLOG", "OLDEST", "ENDS", "RATE", "FAILED", "TAKES", "WAS", "BOOKED", "ASLEEP", "FINDING")
+	t := c.table([]string{"FINDING", "HANDLER"}, "HANDLER", "BACKLOG", "OLDEST", "ENDS", "RATE", "FAILED", "TAKES", "WAS", "HELD", "BOOKED", "ASLEEP", "FINDING")
 	for _, k := range kinds {
 		var oldest, rate, failed cell
-		if k.Backlog > 0 {
+		if k.hasPace() {
 			oldest = cell{text: shortDuration(time.Since(k.Since))}
 		}
 		if now := activity(k.LastMinutes); now.attempts() > 0 {
@@ -154,16 +159,19 @@ func (c *command) kindsTable(kinds []kind) *table {
 			failed = cell{text: percent(now.failed()+now.Retried, now.attempts())}
 		}
 		t.add(cell{text: k.Name}, cell{text: strconv.Itoa(k.Backlog)}, oldest, cell{text: k.endText()}, rate, failed,
-			cell{text: medianText(k.lately())}, cell{text: medianText(activity(k.LastWeek))}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, cell{k.finding.Code, k.finding.tone()})
+			cell{text: medianText(k.lately())}, cell{text: medianText(activity(k.LastWeek))}, cell{text: roughly(k.held)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)}, cell{k.finding.Code, k.finding.tone()})
 	}
 	t.removeEmpty()
 	return t
 }
 
+// hasPace reports whether a kind has a backlog, and its age and growth are not mostly those of held work.
+func (k kind) hasPace() bool { return k.Backlog > k.held }
+
 // endText says when the backlog of a kind ends, or why it does not.
 func (k kind) endText() string {
 	switch {
-	case k.Backlog == 0:
+	case !k.hasPace():
 		return ""
 	case !k.DoneAt.IsZero():
 		return endsIn(k.DoneAt)

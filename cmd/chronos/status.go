@@ -153,6 +153,7 @@ func (c *command) printOverview(o overview) error {
 	}
 	add("Runs", "%s", o.runsText(n, o.Stopped))
 	o.addLines(add)
+	c.addHolds(o.Held, add)
 	if n.Retrying.Count > 0 && !o.Stopped {
 		add("Retries", "to start them now: chronos retry --all --status pending")
 	}

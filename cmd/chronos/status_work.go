@@ -16,6 +16,7 @@ import (
 type work struct {
 	Kinds  json.RawMessage   `json:"kinds,omitempty"`  // absent if the server does not tell
 	Groups []json.RawMessage `json:"groups,omitempty"` // the oldest and the largest
+	Held   apijson.Holds     `json:"held,omitzero"`
 
 	kinds   []kind
 	noKinds string // why there are none, if the user should know
@@ -39,6 +40,9 @@ func (w *work) readWork(ctx context.Context, a *api, isStuck func(line) bool) (e
 	default:
 		return err
 	}
+	if w.Held, err = a.holds(ctx, w.kinds); err != nil {
+		return err
+	}
 	w.stuck, w.lines, err = a.notableLines(ctx, "", isStuck)
 	for _, l := range w.lines {
 		w.Groups = append(w.Groups, l.whole)
@@ -55,7 +59,7 @@ func (w *work) trueCounts(stored apijson.Counts) apijson.Counts {
 	var backlog, succeeded, failed, other int
 	for _, k := range w.kinds {
 		day := activity(k.LastDay)
-		backlog += k.Backlog + k.Waiting[apijson.WaitingBatch]
+		backlog += k.Backlog + k.held + k.Waiting[apijson.WaitingBatch]
 		succeeded += day.Ended["succeeded"]
 		failed += day.failed()
 		other += day.endedAs("canceled", "terminated") + day.endedAs(neverRunStatuses...)
@@ -105,7 +109,7 @@ func (w *work) addLines(add func(title, format string, args ...any)) {
 		filling += k.Waiting[apijson.WaitingBatch]
 		all.Booked += k.Booked - k.Waiting[apijson.WaitingBatch]
 		all.Sleeping += k.Sleeping
-		if k.Backlog == 0 {
+		if !k.hasPace() {
 			continue
 		}
 		if all.Backlog == 0 || k.Since.Before(all.Since) {
