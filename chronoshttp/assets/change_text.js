@@ -8,6 +8,7 @@ function jobsText({ jobs = [], more_jobs: more, count: n }) {
 }
 
 const groupText = (c) => (c.group ? `the group ${c.group}` : 'a group');
+export const inAllJobs = (c) => (['group.paused', 'group.resumed'].includes(c.kind) && c.selection ? ' in all jobs' : '');
 const executions = (verb) => (c) => `${verb} ${plural(c.count, 'execution')}${c.group ? ` of ${groupText(c)}` : ''}`;
 
 // isScheduleEdit reports whether the selection of a change has the old and the new schedule of a group.
@@ -23,8 +24,8 @@ const texts = {
   'jobs.triggered': (c) => `Triggered ${jobsText(c)} by hand${c.group ? `, for ${groupText(c)}` : ''}${!c.more_jobs && c.count > c.jobs?.length ? ` (${plural(c.count, 'execution')})` : ''}`,
   'jobs.skipped': (c) => `Asked to skip the next run of ${jobsText(c)}`,
   'jobs.unskipped': (c) => `Took back the skip of ${jobsText(c)}`,
-  'group.paused': (c) => `Paused ${groupText(c)}`,
-  'group.resumed': (c) => `Resumed ${groupText(c)}`,
+  'group.paused': (c) => `Paused ${groupText(c)}${inAllJobs(c)}`,
+  'group.resumed': (c) => `Resumed ${groupText(c)}${inAllJobs(c)}`,
   'group.scheduled': (c) => (isScheduleEdit(c) ? `Changed the schedule of ${groupText(c)}` : `Scheduled ${c.selection ? plural(c.count, 'group') : groupText(c)}`),
   'group.unscheduled': (c) => `Unscheduled ${groupText(c)}`,
   'executions.canceled': executions('Canceled'),

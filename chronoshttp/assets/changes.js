@@ -3,7 +3,7 @@
 import { complainIn, empty, groupHref, h, jobLink, span, swap, table, when } from './dom.js';
 import { pageParams, setPageParams } from './address.js';
 import { most } from './api.js';
-import { changeText, isScheduleEdit } from './change_text.js';
+import { changeText, inAllJobs, isScheduleEdit } from './change_text.js';
 
 const pageSize = 50; const rowBound = 1000;
 
@@ -69,7 +69,7 @@ function notableRow(c) {
     c.nodes && `${!c.owner || c.owner === 'program' ? '' : `${c.owner} `}on ${c.nodes.join(', ')}`, // the default owner says nothing
     c.jobs && [listed(c.jobs.map(jobLink)), c.more_jobs && ' and others'],
     c.group && h('a', { href: groupHref(c.group), 'data-key': `group ${c.id}` }, 'the group’s page'),
-    c.selection && c.kind !== 'erased' && (c.kind === 'declared' || isScheduleEdit(c) ? c.selection : `selected: ${c.selection}`),
+    c.selection && c.kind !== 'erased' && !inAllJobs(c) && (c.kind === 'declared' || isScheduleEdit(c) ? c.selection : `selected: ${c.selection}`),
     lasted >= 1000 && `within ${span(lasted)}`,
     c.erased && 'a name was erased',
     c.folded && `and ${c.folded.toLocaleString('en')} like it before, which the other views list`,

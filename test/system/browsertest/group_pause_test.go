@@ -61,6 +61,8 @@ func TestPauseInAllJobsByTwoOperators(t *testing.T) {
 	s.must(err)
 	b.confirm()
 	b.has("#toasts", "Somebody had already ended the pause")
+	b.visit("changes")
+	b.has("main tbody tr:first-child", "Resumed the group ann in all jobs")
 	b.quiet()
 }
 
