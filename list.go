@@ -285,6 +285,7 @@ type Query struct {
 	// AwaitsRetry selects the executions that wait for the time of a further attempt, which are those that RetryNow changes.
 	AwaitsRetry bool
 	// Owed selects what the findings count: work that has failed or never ran, and that no later run has made up for.
+	// That includes a failure that keeps its group paused, but nothing that a restore has ended.
 	Owed bool
 	// Wanted leaves out the work that nobody wants any more: due times that were left out on purpose or that a backfill has
 	// covered, and the runs of a schedule that was removed or has ended before them. It also leaves out what no

@@ -11,7 +11,7 @@ import (
 
 var (
 	paramNeverRan = param{name: "never_ran", kind: "boolean", doc: "true: only due times, and runs after other jobs, that were skipped, missed or dropped; executions:redrive runs them only with it"}
-	paramOwed     = param{name: "owed", kind: "boolean", doc: "true: only what a finding counts: no later run has made up for it"}
+	paramOwed     = param{name: "owed", kind: "boolean", doc: "true: only what a finding counts: no later run has made up for it; also a failure that keeps its group paused"}
 	paramWanted   = param{name: "wanted", kind: "boolean", doc: "true: not what was left out on purpose, is backfilled, or belongs to a schedule that is removed or has ended before it; executions:redrive always adds this"}
 )
 

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ type failures struct {
 	hasOwnRun      bool // of the job's schedule, or after another job
 	hasOtherErrors bool
 
+	holding       int // further ones that need a repair, and keep their groups paused
 	runs          failedRuns
 	lostLastRunAt int64 // the end of a failed last run whose record is gone
 }
@@ -31,6 +33,15 @@ func (l *look) needsRepair(x *execution) bool {
 	needs, err := l.obligations.NeedsRepair(l.r, x.job.id, x.key, x.Execution)
 	l.noteRead(err)
 	return needs
+}
+
+func (l *look) holdsGroup(x *execution) bool {
+	if x.PausedGroup == 0 {
+		return false
+	}
+	holds, err := ledger.HoldsGroup(l.r, x.job.id, x.Execution)
+	l.err = cmp.Or(l.err, err) // it costs nothing, because needsRepair has read the pause
+	return holds
 }
 
 // checkEnded counts an execution that has failed or was left out.
@@ -62,6 +73,10 @@ func (l *look) checkFailure(x *execution) {
 	f := &x.job.failed
 	f.runs.note(x)
 	needsRepair := l.needsRepair(x)
+	if needsRepair && l.holdsGroup(x) { // the finding of its pause reports it
+		f.holding++
+		needsRepair = false
+	}
 	if x.PausedGroup != 0 && !needsRepair {
 		l.noteCasualty(x, pausedGroup)
 	} else {
@@ -194,6 +209,9 @@ func (l *look) unrepaired(j *job) *Finding {
 		r.dismissed += " --owed"
 	default:
 		r = f.repairMany(Selection{Job: j.id, Owed: true}, t.risks)
+		if t.holding > 0 {
+			f.Text = withRemark(f.Text, "the repair also takes "+plural(t.holding, "failure")+" whose group is paused")
+		}
 	}
 	if j.heavyHarms&failed != 0 {
 		f.Text = withRemark(f.Text, muchIsAffected)

@@ -8,8 +8,8 @@ import (
 )
 
 // NeedsRepair reports whether an execution has failed or was left out, and nothing has made up for that, at whatever age.
-// The findings count exactly these, and Narrowing.Owed selects them. What a restore has ended, and a failure that keeps
-// its group paused, have findings of their own.
+// The findings count exactly these, and Narrowing.Owed selects them. What a restore has ended may have run after the
+// backup, so it has a finding of its own, and no repair in bulk takes it.
 func (o *Obligations) NeedsRepair(r *store.Reader, job, exec string, x *store.Execution) (bool, error) {
 	if x.Dismissed || IsReplaced(x) || x.Reason == store.Reason_REASON_RESTORE {
 		return false, nil
@@ -39,6 +39,15 @@ func HasFailed(x *store.Execution) bool {
 	return x.Status == store.Status_STATUS_FAILED || x.Status == store.Status_STATUS_TIMED_OUT || x.Status == store.Status_STATUS_LOST
 }
 
+// HoldsGroup reports whether an execution's failure has paused its group, and that pause still lasts.
+func HoldsGroup(r *store.Reader, job string, x *store.Execution) (bool, error) {
+	if x.PausedGroup == 0 {
+		return false, nil
+	}
+	pause, err := r.GroupPause(job, x.Group)
+	return pause.GetNumber() == x.PausedGroup, err
+}
+
 // limitReasons are the reasons for which work is left out because it has exceeded a limit, and not by a policy's choice.
 var limitReasons = []store.Reason{
 	store.Reason_REASON_BUFFER, store.Reason_REASON_DEADLINE, store.Reason_REASON_WINDOW, store.Reason_REASON_NODE, store.Reason_REASON_DEPTH,
@@ -66,10 +75,13 @@ func (o *Obligations) omissionNeedsRepair(r *store.Reader, exec string, x *store
 // failureNeedsRepair is NeedsRepair for a failure. Of runs that do the same work, only the last counts.
 func (o *Obligations) failureNeedsRepair(r *store.Reader, exec string, x *store.Execution) (bool, error) {
 	def := o.debtor.Definition
-	if x.PausedGroup != 0 {
-		if pause, err := r.GroupPause(o.debtor.Job, x.Group); err != nil || pause.GetNumber() == x.PausedGroup {
-			return false, err
-		}
+	holds, err := HoldsGroup(r, o.debtor.Job, x)
+	if err != nil {
+		return false, err
+	}
+	if holds { // no later run can make up for it
+		ended, err := o.HasEnded(r, o.debtor.Job, exec, x)
+		return !ended, err
 	}
 	isOwed := x.Obligation == store.Obligation_OBLIGATION_OWED
 	if store.IsGroupRun(x) {
