@@ -54,7 +54,7 @@ func TestEmptyPayloadSearchSaysWhy(t *testing.T) {
 			return a.Action == chronoshttp.ActionPayload && (a.Job == "mail" || a.Job == "report")
 		})
 		for _, line := range searches {
-			s.says(exitDone, line+" --payload-part zoe@", "matches --payload-part", "drops the payload of a success", "--group or --key", "!zoe", "!Warning")
+			s.says(exitDone, line+" --payload-part zoe@", "matches --payload-part", "drops the payload of a success", "--group or --key", "does not tell whether the work was done", "--error-part", "!zoe", "!Warning")
 			s.says(exitDone, line+" --key none", "!payload")
 		}
 		for _, line := range []string{"runs", "redrive --all", "cancel --all", "dismiss --all", "redrive --all --dry-run"} {
