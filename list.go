@@ -330,6 +330,7 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 		}
 		scope := bridge.ScopeOf(ctx)
 		selected.MayRead, selected.Node = scope.Payloads, scope.Node
+		selected.Among = scope.Among
 		selected.Caller = s.callingToken(ctx)
 		n := 0
 		for row, err := range ledger.Executions(ctx, s.source(), selected) {
@@ -492,6 +493,7 @@ func (m moduleCalls) CountExecutions(ctx context.Context, q Query, mayPass int) 
 	}
 	selected.Passed = &ledger.PassedEntries{Max: mayPass}
 	selected.WithoutRecords = true
+	selected.Among = bridge.ScopeOf(ctx).Among
 	if err := m.s.countRows(ctx, selected, func(ledger.Row) { n++ }); err != nil {
 		return 0, false, err
 	}

@@ -96,7 +96,7 @@ var aimedParams = map[string][]string{
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "dismissed": {"false"}, "awaits_retry": {"true"},
 
-	"payload": {"SECRET", "e"}, "id": {"{other}"}, "awaited_by": {ownJob + ":none"},
+	"payload": {"SECRET", "e"}, "id": {"{other}"}, "among": {"{other}"}, "awaited_by": {ownJob + ":none"},
 	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
 	"never_ran": {"true"}, "owed": {"true"}, "wanted": {"true"}, "expired": {"true", "false"}, "kept_steps": {"true"}, "failed_steps": {"true&stage=failed"},
 }

@@ -39,6 +39,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 		return q, err
 	}
 	q.ID = c.param("id")
+	if err := c.limitToAmong(); err != nil {
+		return q, err
+	}
 	if q.AwaitedBy, err = c.parentToSelect(); err != nil {
 		return q, err
 	}

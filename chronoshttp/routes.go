@@ -213,11 +213,11 @@ var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
 		status: http.StatusOK, result: apijson.Executions{}, run: listExecutions,
-		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramPreviews, paramLimit, paramCursor, paramSync}),
+		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramAmong, paramPreviews, paramLimit, paramCursor, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:counts", action: ActionRead, name: "countExecutions", doc: "Count executions by stage; ended_from and ended_to do not apply to the unfinished stages",
-		status: http.StatusOK, result: apijson.Counts{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+		status: http.StatusOK, result: apijson.Counts{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramAmong, paramBound, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:unfinished", action: ActionRead, name: "countUnfinished", doc: "Count unfinished executions by phase: what executions:cancel, or the deletion of a job, would cancel",
@@ -225,7 +225,7 @@ var executionRoutes = []route{
 	},
 	{
 		method: "GET", path: base + "/executions:never-ran", action: ActionRead, name: "countNeverRan", doc: "Count what executions:redrive runs with never_ran=true and the same parameters. One record can stand for many due times, and executions:counts counts only the records",
-		status: http.StatusOK, result: apijson.NeverRan{}, run: countNeverRan, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+		status: http.StatusOK, result: apijson.NeverRan{}, run: countNeverRan, query: slices.Concat(paramsOfExecutions, []param{paramAmong, paramBound, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:errors", action: ActionRead, name: "listErrorGroups", doc: "Group executions by their errors; by default those in the stage failed",

@@ -23,6 +23,8 @@ type Scope struct {
 	Payloads PayloadFilter
 	// Node makes Executions list only what has this Execution.Node.
 	Node string
+	// Among, unless it is empty, limits Executions and CountExecutions to the executions with these IDs.
+	Among []string
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
 	// temporary key that may have expired since.
 	RepeatAge time.Duration

@@ -1,8 +1,10 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -25,6 +27,31 @@ func withID(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 		row, err := q.newRow(&MissingFinder{Reader: r}, job, exec, x, now)
 		return []Row{row}, false, err
 	})
+}
+
+// among lists the executions of Query.Among that meet the other conditions.
+func among(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	position := func(id string) store.Position {
+		job, exec, _ := store.SplitID(id)
+		due, _ := store.KeyDue(exec)
+		return store.PositionOf(due, job, exec)
+	}
+	ids := slices.SortedFunc(slices.Values(q.Among), func(a, b string) int { return cmp.Compare(position(b), position(a)) })
+	ids = slices.Compact(ids)
+	return func(yield func(Row, error) bool) {
+		for _, id := range ids {
+			one := q
+			one.ID = id
+			if q.selectsID(id) && !yieldAll(withID(ctx, s, one), yield) {
+				return
+			}
+		}
+	}
+}
+
+// selectsID applies Query.ID and Query.Among.
+func (q *Query) selectsID(id string) bool {
+	return (q.ID == "" || q.ID == id) && (len(q.Among) == 0 || slices.Contains(q.Among, id))
 }
 
 // continuesWith reports whether an execution comes later in a list than Query.After.

@@ -129,7 +129,7 @@ func (m *childMerge) page(r *store.Reader) (rows []Row, more bool, err error) {
 // rowOf returns the row of a child, without a record if the query does not select it.
 func (m *childMerge) rowOf(finder *MissingFinder, job, exec string) (Row, error) {
 	x, err := finder.Reader.Execution(job, exec)
-	if x == nil || !m.continuesWith(job, exec, x) || (m.ID != "" && m.ID != store.JoinID(job, exec)) {
+	if x == nil || !m.continuesWith(job, exec, x) || !m.selectsID(store.JoinID(job, exec)) {
 		return Row{}, err
 	}
 	now := m.Now()

@@ -49,6 +49,8 @@ func bestList(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	switch {
 	case q.AwaitedBy != "":
 		return awaitedBy(ctx, s, q)
+	case len(q.Among) > 0:
+		return among(ctx, s, q)
 	case q.ID != "":
 		return withID(ctx, s, q)
 	case q.Job == "":

@@ -25,6 +25,8 @@ type Query struct {
 	Ended      store.Period  // any period but store.Always leaves out unfinished executions
 	Statuses   *Statuses     // nil: any
 	Origin     *store.Origin // nil: any
+	// Among, unless it is empty, has the IDs of the only executions that the query may select.
+	Among []string
 	// NeverRan selects only what store.NeverRan does. A range then matches Due if it reaches into that period.
 	NeverRan bool
 	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
@@ -136,7 +138,7 @@ func (q *Query) SelectsWholeJob() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	byName := q.ID != "" || q.AwaitedBy != "" || q.Group != "" || q.Key != "" || q.Node != ""
+	byName := q.ID != "" || len(q.Among) > 0 || q.AwaitedBy != "" || q.Group != "" || q.Key != "" || q.Node != ""
 	return byName || q.Payload != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.NeverRan || q.selectsJobs()
 }
 
