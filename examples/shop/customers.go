@@ -47,7 +47,8 @@ func (p *shop) postCustomer(w http.ResponseWriter, r *http.Request) error {
 	if err := checkTenant(c.Tenant); err != nil {
 		return err
 	}
-	if _, err := mail.ParseAddress(c.Email); err != nil {
+	address, err := mail.ParseAddress(c.Email)
+	if err != nil {
 		return fmt.Errorf("%w: email is no address", errInvalid)
 	}
 	if _, err := time.LoadLocation(c.Zone); err != nil || digestSchedule(p.digestAt, c.Zone).Err() != nil {
@@ -57,7 +58,7 @@ func (p *shop) postCustomer(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	var ref customerRef
 	err = inTransaction(ctx, p.db, func(tx *sql.Tx) error {
-		err := tx.QueryRowContext(ctx, `INSERT INTO customers (tenant, email, zone) VALUES ($1, $2, $3) RETURNING id`, c.Tenant, c.Email, c.Zone).Scan(&ref.Customer)
+		err := tx.QueryRowContext(ctx, `INSERT INTO customers (tenant, email, zone) VALUES ($1, $2, $3) RETURNING id`, c.Tenant, address.Address, c.Zone).Scan(&ref.Customer)
 		if err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func (c crowd) open(ctx context.Context) error {
 	if _, err := call(ctx, http.MethodPut, c.shop+"/tenants/acme/products/piano", product{Description: "A grand piano"}); err != nil {
 		return err
 	}
-	pianist, err := c.signUp(ctx, "acme")
+	pianist, err := call(ctx, http.MethodPost, c.shop+"/customers", newCustomer{Tenant: "acme", Email: "ada@example.com", Zone: pick(madeUpZones)})
 	if err != nil {
 		return err
 	}

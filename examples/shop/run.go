@@ -82,6 +82,7 @@ func run(ctx context.Context, c config, out io.Writer) (err error) {
 		if c.madeUpToken {
 			fmt.Fprintf(out, "           user operator, password %s\n", c.token)
 		}
+		fmt.Fprintf(out, "Support    %s/support\n", base)
 		fmt.Fprintf(out, "Metrics    %s/metrics\n", base)
 	}
 	if c.role != roleWorker {

@@ -75,6 +75,8 @@ func TestOneProcessHasSomethingToShow(t *testing.T) {
 	awaitPage(t, dashboard, "wrong", "401 Unauthorized")
 	awaitPage(t, dashboard, password, "200 OK")
 	awaitPage(t, dashboard+"api/v1/groups", password, "out of stock")
+	awaitPage(t, printed["Support"], "wrong", "401 Unauthorized")
+	awaitPage(t, printed["Support"], password, "Find a customer")
 	awaitPage(t, printed["Metrics"], "", `handler="newsletter"`)
 	awaitPage(t, printed["Shop"], "", `["kettle"]`)
 	awaitPage(t, printed["Metrics"]+"-mistyped", "", "404 Not Found") // and not 503, as during the start

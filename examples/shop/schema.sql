@@ -8,6 +8,7 @@ CREATE TABLE IF NOT EXISTS customers (
 	acted_at BIGINT -- when the customer first activated the account, or ordered
 );
 CREATE INDEX IF NOT EXISTS customers_of_tenant ON customers (tenant, id);
+CREATE INDEX IF NOT EXISTS customers_by_email ON customers (lower(email));
 
 -- The customers who want no digest.
 CREATE TABLE IF NOT EXISTS unsubscribed (

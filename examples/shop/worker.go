@@ -72,7 +72,7 @@ func startWorker(ctx context.Context, c config, p *shop, mux *http.ServeMux) (wo
 	}
 	metrics.Observe(s)
 	api, err := chronoshttp.New(chronoshttp.Config{
-		Scheduler: s, Authorize: withToken(c.token), Challenge: `Basic realm="shop"`,
+		Scheduler: s, Authorize: withToken(c.token), Challenge: challenge,
 		AllowPayloads: true, // they have only IDs
 		AllowRecover:  true, AllowRemoveMember: true,
 	})
@@ -81,8 +81,12 @@ func startWorker(ctx context.Context, c config, p *shop, mux *http.ServeMux) (wo
 	}
 	p.defineJobs(s)
 	mux.Handle("/chronos/", http.StripPrefix("/chronos", api))
+	mux.Handle("/support", p.support(c.token))
 	return worker{s, api}, nil
 }
+
+// challenge makes a browser ask for the password.
+const challenge = `Basic realm="shop"`
 
 // withToken allows everything to a caller who has the token: a person as a password, a program as a bearer token.
 func withToken(token string) func(*http.Request, chronoshttp.Access) (string, error) {
