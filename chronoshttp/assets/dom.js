@@ -1,6 +1,7 @@
 // Elements, texts and times. Everything is made of nodes: no text becomes markup.
 
 import { byDirection, isolated } from './bidi.js';
+import { noteFocus } from './focus.js';
 import { selectionIn } from './selection.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
@@ -40,7 +41,7 @@ export const setText = (el, text) => el.replaceChildren(nodeOf(text, el));
 const held = new Map();
 document.addEventListener('selectionchange', () => { for (const [container, nodes] of [...held]) swap(container, nodes); });
 
-// swap replaces what is in a container. It keeps the selected text, and gives the focus back to the element with the same data-key.
+// swap replaces what is in a container. It keeps the selected text and the focus.
 // A busy list would lose a selected row within a second, so it stands still instead.
 export function swap(container, ...children) {
   const nodes = children.flat(Infinity).filter(Boolean).map((c) => nodeOf(c, container)); const selected = selectionIn(container);
@@ -48,9 +49,9 @@ export function swap(container, ...children) {
   container.toggleAttribute('data-held', holds);
   if (holds) { held.set(container, nodes); return; }
   held.delete(container);
-  const key = container.contains(document.activeElement) ? document.activeElement.dataset.key : undefined;
+  const restoreFocus = noteFocus(container);
   container.replaceChildren(...nodes);
-  if (key) for (const el of container.querySelectorAll('[data-key]')) if (el.dataset.key === key) { el.focus({ preventScroll: true }); break; }
+  restoreFocus?.();
   selected?.restore();
 }
 
@@ -99,13 +100,18 @@ export function relative(t) {
   return d > 0 ? `in ${text}` : `${text} ago`;
 }
 
-// when shows a time: relative, kept up to date, with the absolute time next to it.
-export function when(text, both = true) {
-  if (!text) return h('span', { class: 'faint' }, '–');
+// fromNow shows how far away a time is, and is kept up to date.
+export function fromNow(text) {
   const t = new Date(text);
-  return h('span', { class: 'when' },
-    h('time', { datetime: text, 'data-relative': true, title: `${day(t)} ${clock(t)} here, ${t.toISOString()}` }, relative(t)),
-    both && h('span', { class: 'faint num' }, absolute(t)));
+  return h('time', { datetime: text, 'data-relative': true, title: `${day(t)} ${clock(t)} here, ${t.toISOString()}` }, relative(t));
+}
+
+// when shows a time from now and by the clock: one above the other, or else within a sentence.
+export function when(text, stacked = true) {
+  if (!text) return h('span', { class: 'faint' }, '–');
+  const byClock = absolute(new Date(text));
+  if (stacked) return h('span', { class: 'when' }, fromNow(text), h('span', { class: 'faint num' }, byClock));
+  return h('span', { class: 'when inline' }, fromNow(text), ' ', h('span', { class: 'faint num nowrap' }, `(${byClock.replace(/:00$/, '')})`));
 }
 
 export function at(text) {

@@ -111,7 +111,7 @@ export function jobsPage() {
 
   return {
     title: 'Jobs', error, update, leave: search.stop,
-    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs', kind && [' of ', kindLink(kind)]), newJobLink()), error, restored, tiles,
+    node: h('div', { class: 'listpage' }, h('div', { class: 'head' }, h('h1', null, 'Jobs', kind && [' of ', kindLink(kind)]), newJobLink()), error, restored, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
         h('label', { for: 'search' }, 'Search', search.field), h('label', { for: 'label' }, 'Labels', label), found),
@@ -178,7 +178,7 @@ function row(job, urgent, cluster, after, selection) {
     h('div', { class: 'words' }, h('span', { class: !d.schedule && !job.state.schedules && 'faint' }, whenText(job)), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
     [jobState(job, cluster, findingMark(urgent)), error && h('div', { class: 'wrong short', title: error }, error), trouble && h('div', { class: 'wrong' }, trouble), st.paused && st.pause_note && h('div', { class: 'faint short', title: st.pause_note }, st.pause_note)],
     [!next.at && st.schedules > 0 && !st.paused ? h('span', { class: 'faint' }, 'per group') : when(next.at), next.note && h('div', { class: 'faint note' }, next.note)],
-    st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false)) : h('span', { class: 'faint never' }, 'no result yet'),
+    st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end)) : h('span', { class: 'faint never' }, 'no result yet'),
     jobButtons(job, after),
   ];
 }

@@ -6,6 +6,7 @@ import { most } from './api.js';
 import { legend, onResize, rangeField, timeline, wide } from './charts.js';
 import { withPayloads } from './item.js';
 import { ledger } from './ledger.js';
+import { unfolder } from './phone.js';
 import { prunedNote } from './pruned.js';
 
 const bound = 2000; // executions that are read at most
@@ -55,11 +56,12 @@ export function pastView() {
   }
 
   const stop = onResize(chart, draw);
+  const more = h('div', { class: `further${job.value ? ' unfolded' : ''}` },
+    h('label', { for: 'by' }, 'Group by', by), h('label', { for: 'job' }, 'Job', job), h('label', { for: 'labels' }, 'Labels', labels), h('label', { for: 'status' }, 'Status', status));
   return {
     error, update, leave: stop,
     node: h('div', null, error,
-      h('form', { class: 'filter even', on: { submit: (e) => { e.preventDefault(); change(); } } },
-        h('label', { for: 'range' }, 'Period', range), h('label', { for: 'by' }, 'Group by', by), h('label', { for: 'job' }, 'Job', job), h('label', { for: 'labels' }, 'Labels', labels), h('label', { for: 'status' }, 'Status', status), found),
+      h('form', { class: 'filter even', on: { submit: (e) => { e.preventDefault(); change(); } } }, h('label', { for: 'range' }, 'Period', range), unfolder(more, 'Filter'), more, found),
       h('section', { class: 'card', 'aria-label': 'Chart' }, chart), h('section', { class: 'card', 'aria-label': 'Executions' }, rows)),
   };
 }

@@ -1,6 +1,6 @@
 // What the text in a field for a schedule means, while it is typed.
 
-import { h, swap, when } from './dom.js';
+import { fromNow, h, swap } from './dom.js';
 import { compute, query } from './api.js';
 import { fullTime, latest, shortcuts, zone } from './fields.js';
 
@@ -29,7 +29,7 @@ export function schedulePreview(f, job) {
     say(p.in_words, [p.refused, p.kept && `This keeps ${p.kept.join('; ')}.`, p.dropped && `This drops ${p.dropped.join('; ')}, which the present schedule has.`, ...(p.warnings || []), !p.next.length && 'No due time is left.', state?.paused && 'The job is paused, and stays so when you save.'].map(caution));
     const inUTC = !group && zone() !== 'UTC' && !/^@|TZ=|\|/.test(p.schedule);
     swap(more, p.next.length > 0 && [
-      h('ol', { 'aria-label': 'Next due times' }, p.next.map((t) => h('li', null, fullTime(t), h('span', { class: 'faint' }, when(t, false))))),
+      h('ol', { 'aria-label': 'Next due times' }, p.next.map((t) => h('li', null, fullTime(t), h('span', { class: 'faint' }, fromNow(t))))),
       h('p', { class: 'hint' }, `Shown in your time zone, ${zone()}.`, p.estimated && ' Each run moves the later ones by its duration.', !id && /\bH\b/.test(p.schedule) && ' The ID decides what H means.'),
     ], inUTC && shortcuts(f, [[`Use ${zone()} instead of UTC`, () => local(p.schedule)]]));
   }

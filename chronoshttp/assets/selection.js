@@ -7,7 +7,7 @@ function textsIn(node) {
 }
 
 // nameOf identifies a row of a table or list, wherever new rows push it.
-function nameOf(row) {
+export function nameOf(row) {
   const head = row.cells?.[0] ?? row;
   return head.querySelector('[data-key]')?.dataset.key ?? head.querySelector('time')?.dateTime ?? head.textContent;
 }
