@@ -2,15 +2,19 @@
 
 import { absolute, complainIn, count, empty, executionHref, executionsHref, h, jobLink, now, plural, setText, swap, when } from './dom.js';
 import { pageParams } from './address.js';
-import { get, may, most, query } from './api.js';
+import { get, may, query } from './api.js';
 import { trueCounts } from './true_counts.js';
 import { bulkBar } from './bulk.js';
 import { amountText, countTaken } from './bulk_counts.js';
+import { errorMatches } from './error_search.js';
+import { formerList, formerMatches } from './former_matches.js';
 import { groupNotice } from './groups.js';
-import { withPayloads } from './item.js';
 import { ledger } from './ledger.js';
 import { nothingFound, searchedNote, searchingNote } from './payload_search.js';
+import { payloadSearch, wholeHistory } from './payload_matches.js';
+import { unfolder } from './phone.js';
 import { prunedNote } from './pruned.js';
+import { notOwedNote } from './restored.js';
 import { countNeverRan } from './risks.js';
 
 const pageSize = 50; const rowBound = 1000; const groupSize = 5;
@@ -79,16 +83,26 @@ const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), cou
 const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
 const nounOf = (f) => (f.never_ran ? 'due time' : `${nouns[f.stage]}execution`);
 
+function whyNone(f) {
+  if (f.text) return 'An error may name only an ID, so this does not tell whether the work was done.';
+  return f.job || f.group || f.key ? 'A job, group or key must match exactly.' : '';
+}
+
+const countStages = (params, signal) => get(`/executions:counts${query(params)}`, signal);
+
 export function executionsPage() {
   const f = fromAddress();
   let rows = pageSize; let groups = groupSize;
   let reading; // aborts the newest read
-  let failed; // the error of a search in payloads
-  let payloadsHidden; // that search has left out jobs
-  const error = h('div'); const causes = h('div'); const group = h('div'); const truth = h('div'); const searchState = h('div', { role: 'status' }); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
+  let payloadsHidden; // a search in payloads has left out jobs
+  let noted; // the time of the search that searchState describes
+  const error = h('div'); const causes = h('div', { class: 'by-error' }); const group = h('div'); const truth = h('div', { class: 'after-list' }); const searchState = h('div', { role: 'status' }); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
   const results = h('section', { class: 'card', 'aria-labelledby': 'found' }, title, list);
   const again = () => read().catch(complainIn(error));
-  const bulk = bulkBar(again);
+  const inErrors = errorMatches(); const search = payloadSearch(beginSearch); const readFormer = formerMatches();
+  const searchAgain = () => { search.forget(); return again(); };
+  const bulk = bulkBar(() => { search.recount(); return again(); });
+  const errorsCard = h('section', { class: 'card', id: 'causes' }); const errorsTitle = h('span'); const errorsButton = unfolder(errorsCard, errorsTitle);
   const form = filterForm(f, choose);
   const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '', never_ran: '', owed: '', expired: '', kept_steps: '', ...ofLinks }) } },
     h('span', { class: 'name' }, name), ' ', h('span', { class: 'value num' }, '–')));
@@ -106,50 +120,51 @@ export function executionsPage() {
     form.mark();
   }
 
-  // update follows events. They repeat no search in payloads, which reads each of them.
-  async function update() {
-    if (!f.payload || !reading) await read(); else if (failed) throw failed;
-  }
-
   async function read() {
     reading?.abort();
-    reading = new AbortController(); failed = null;
+    reading = new AbortController();
     const { signal } = reading;
-    if (f.payload) beginSearch();
+    if (!f.payload) { search.forget(); inErrors.stop(); }
     try {
       await readAndDraw({ ...f }, signal);
     } catch (problem) {
       if (signal.aborted) return;
       swap(searchState);
-      failed = Object.assign(problem, { retry: again });
-      throw problem;
+      noted = undefined;
+      throw Object.assign(problem, { retry: searchAgain });
     }
   }
 
   // beginSearch removes the earlier result, whose buttons would act without the text.
   function beginSearch() {
     swap(error); swap(causes); swap(searchState, searchingNote());
+    noted = undefined;
+    inErrors.show(f);
     results.hidden = true;
     for (const tab of tabs) setText(tab.lastChild, '–');
   }
 
   async function readAndDraw(asked, signal) {
     const scope = scopeOf(asked); const selection = selectionOf(asked);
-    const ask = (method, params) => get(`/executions:${method}${query(params)}`, signal);
+    const source = asked.payload ? await search.source(asked, signal) : wholeHistory(signal);
+    const ask = (method, params) => (method === 'counts' ? source.count(countStages, params) : get(`/executions:${method}${query(params)}`, signal));
+    const restored = asked.owed && (await get('/cluster', signal)).restored;
     const causesOf = !asked.payload && ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
     const [counts, found, errors, narrowed, replaced, dismissed, ofGroup, inTruth, dueTimes, taken] = await Promise.all([
-      ask('counts', scope), most('/executions', withPayloads(selection), rows, signal),
+      ask('counts', scope), source.list(selection, rows),
       causesOf && !asked.error && ask('errors', { ...selectionOf(causesOf), limit: groups }),
       ['error', 'status', 'never_ran', 'owed', 'expired', 'kept_steps', ...Object.keys(ofLinks)].some((name) => asked[name]) && ask('counts', selection),
       asked.stage === 'failed' && ask('counts', { ...selection, replaced: true }),
       asked.stage === 'failed' && !asked.owed && ask('counts', { ...selection, dismissed: true }),
       asked.group && groupNotice(asked.job, asked.group, again), trueCounts(asked),
-      asked.never_ran && countNeverRan(selection, signal), countTaken(selection, signal),
+      asked.never_ran && source.count(countNeverRan, selection), source.count(countTaken, selection),
     ]);
+    found.former = !signal.aborted && await readFormer(asked, found, signal);
     if (signal.aborted) return; // a newer read has begun
     swap(error);
-    payloadsHidden = counts.payloads_hidden || found.first.payloads_hidden;
-    swap(searchState, asked.payload && searchedNote(payloadsHidden, again));
+    payloadsHidden = source.payloadsHidden || counts.payloads_hidden;
+    if (!asked.payload || noted !== source.at) swap(searchState, asked.payload && searchedNote({ ...source, payloadsHidden }, searchAgain)); // or a screen reader repeats it
+    noted = source.at;
     results.hidden = false;
     const endedOnly = scope.ended_from || scope.ended_to;
     const countOf = (all, stage) => (stage ? all[stage] : sum(stages.slice(1).filter(([one]) => !endedOnly || !unfinished(one)).map(([one]) => all[one])));
@@ -159,8 +174,8 @@ export function executionsPage() {
       setText(tab.lastChild, shownCount(n));
       tab.classList.toggle('some', n.count > 0);
     });
-    swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
-    swap(group, ofGroup);
+    drawCauses(causesOf, errors);
+    swap(group, ofGroup, notOwedNote(restored));
     swap(truth, inTruth);
     drawList(asked, found, dueTimes || countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0, dismissed ? dismissed.failed.count : 0, countOf(counts, '').count, taken);
   }
@@ -171,7 +186,8 @@ export function executionsPage() {
     return action && may(action === 'cancel' ? 'cancel' : 'redrive') && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
   }
 
-  function causesCard(filter, errors) {
+  function drawCauses(filter, errors) {
+    if (!errors?.items?.length) { swap(causes); return; }
     const cause = (g) => h('li', null,
       h('span', { class: 'value num' }, shownCount({ count: g.count, count_is_floor: errors.count_is_floor })),
       h('div', null, h('a', { href: executionsHref({ ...filter, error: g.pattern }), class: 'pattern', 'data-key': `error ${g.pattern}` }, g.pattern),
@@ -180,7 +196,10 @@ export function executionsPage() {
       h('span', { class: 'buttons' }, filter.stage === 'retrying' && actOn({ ...filter, error: g.pattern }, () => 'Retry these now', { class: 'small', 'data-key': `retry ${g.pattern}` }, 'retry'),
         filter.expired !== 'true' && actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }),
         filter.stage === 'failed' && actOn({ ...filter, error: g.pattern }, () => 'Dismiss these', { class: 'small', 'data-key': `dismiss ${g.pattern}` }, 'dismiss')));
-    return h('section', { class: 'card', id: 'causes' }, h('h2', null, filter.stage === 'failed' ? 'Failures by error' : 'Retries by error'), h('ul', { class: 'causes' }, errors.items.map(cause)),
+    const heading = filter.stage === 'failed' ? 'Failures by error' : 'Retries by error';
+    setText(errorsTitle, `${heading} (${count(errors.groups)})`);
+    if (!causes.firstChild) swap(causes, errorsButton, errorsCard);
+    swap(errorsCard, h('h2', { class: 'wide-only' }, heading), h('ul', { class: 'causes' }, errors.items.map(cause)),
       errors.count_is_floor && h('p', { class: 'faint remark' }, 'Only the newest 10,000 were grouped. Choose a job or a shorter period to see the others.'),
       errors.groups > errors.items.length && h('p', { class: 'more' }, groups < rowBound
         ? h('button', { type: 'button', class: 'small', 'data-key': 'more errors', on: { click: () => { groups = Math.min(rowBound, groups + pageSize); again(); } } }, `Show more of ${plural(errors.groups, 'error')}`)
@@ -203,13 +222,14 @@ export function executionsPage() {
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]
-      : asked.payload ? nothingFound(inAllStages) : empty('None', asked.job || asked.group || asked.key ? 'A job, group or key must match exactly.' : ''), prunedNote(found));
+      : !found.former.length && (asked.payload ? nothingFound(inAllStages) : empty('None', whyNone(asked))), formerList(found.former, asked.job, again), prunedNote(found));
   }
 
   mark();
   return {
-    title: 'Executions', error, update, leave: () => { form.stop(); reading?.abort(); },
-    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), truth, form.node, group, bulk.node, searchState, causes, results),
+    title: 'Executions', error, update: read, leave: () => { form.stop(); reading?.abort(); search.forget(); inErrors.stop(); },
+    node: h('div', { class: 'listpage' }, h('div', { class: 'head bare' }, h('h1', null, 'Executions'), unfolder(form.node, 'Filter')), error,
+      h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), truth, form.node, group, bulk.node, searchState, inErrors.node, causes, results),
   };
 }
 

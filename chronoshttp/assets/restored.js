@@ -20,6 +20,10 @@ export const restoreText = (r) => [
   r.lost > 0 && [h('a', { href: endedByHref(r, 'failed', 'lost'), 'data-key': 'restore lost' }, `${plural(r.lost, 'unfinished execution')} lost`), '.'],
 ];
 
+// notOwedNote is for a list of what needs a repair. That lacks what a restore has ended, because a repair of all could run it twice.
+export const notOwedNote = (r) => r?.missed + r?.lost > 0 && h('p', { class: 'faint remark', id: 'not-owed' },
+  'This list lacks what a restore has ended, because that may have run after the backup. ', restoreText(r));
+
 // needsLook reports whether a restore of the last day has left something out.
 const needsLook = (r) => Boolean(r) && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
 
