@@ -115,7 +115,8 @@ func TestNightlyJobsAtNoon(t *testing.T) {
 	for _, text := range []string{"payout", "failing", "03:45", "failed 8 h ago", "in 16 h"} {
 		b.has("#scheduled tbody tr:first-child", text)
 	}
-	b.has("#scheduled tbody tr:nth-child(2)", "succeeded 11 h ago, took 42 s")
+	b.has("#scheduled tbody tr:nth-child(2)", "succeeded 11 h ago (")
+	b.has("#scheduled tbody tr:nth-child(2)", ":42), took 42 s")
 	b.wait("document.querySelectorAll('.runs .succeeded').length === 38 && document.querySelector('#kinds').hidden")
 	b.has("[data-figure=work]", "9")
 	b.inspect("overview-cron", 1000)
@@ -139,7 +140,7 @@ func TestRowsOfScheduledJobsInTrouble(t *testing.T) {
 	})
 	b.open(st.base, "")
 	for job, texts := range map[string][]string{
-		"sync": {"hung", "running, due 3 h ago"}, "backup": {"no run yet", "paused"}, "digest": {"101 group schedules", "in 6 h or sooner"},
+		"sync": {"hung", "running, due 3 h ago"}, "backup": {"no run yet", "paused"}, "digest": {"101 group schedules", "in 6 h (", ") or sooner"},
 	} {
 		for _, text := range texts {
 			b.has(fmt.Sprintf("#scheduled tr:has([data-key='job %s'])", job), text)
