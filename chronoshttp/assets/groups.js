@@ -179,8 +179,9 @@ export const pauseGroupButton = (job, after) => button('pause', 'Pause a group',
 // that: an item of groups:jobs, what the group owes, whether the job is gone, and whether the group is paused in all jobs.
 function groupButtons(group, { job, pause: paused, schedule, owed, unfinished, isGone, isPausedInAll, can_end: canEnd }, after) {
   const one = (action, label, act, name = label, look = 'small') => button(action, label, then(act, after), { class: look, 'aria-label': `${name} ${group}`, 'data-key': `${name} ${job} ${group}` });
+  const holding = paused?.failure && !paused.failure.dismissed ? 1 : 0; // it has a button of its own
   return h('span', { class: 'buttons' },
-    owed?.count > 0 && one('redrive', 'Run failed and missed work', () => runOwed(job, group, named(job, group), Boolean(paused || schedule?.paused)), 'Run failed and missed work of', 'small primary'),
+    owed?.count > holding && one('redrive', 'Run failed and missed work', () => runOwed(job, group, named(job, group), Boolean(paused || schedule?.paused)), 'Run failed and missed work of', 'small primary'),
     paused?.failure && one('redrive', 'Run the failure again', () => end(paused.failure, 'redrive', { remark: endsPauseText }), 'Run the failure again in'),
     schedule && one('trigger', 'Add an extra run', () => addRun(job, schedule), 'Add an extra run for'),
     schedule && one('trigger', 'Edit schedule', () => reschedule(job, group), 'Edit schedule of'),

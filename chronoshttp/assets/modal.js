@@ -1,6 +1,7 @@
 // The life of a dialog: it belongs to one page, sends once at a time, and reports its result even after it is closed.
 
 import { h, setText } from './dom.js';
+import { noteFocus } from './focus.js';
 import { reportLate, toast } from './toast.js';
 
 // An Objection is a reason to think again. anyway labels the button that sends in spite of it.
@@ -36,7 +37,8 @@ export function anywayButton(send) {
 //
 // Closing during check sends nothing. Closing during act cannot take the request back, so done waits for it.
 export function openModal({ dialog, title, titleID, body, yes, dismiss, novalidate, values, check, act, showError, onBusy, onClose }) {
-  const back = document.activeElement;
+  const back = document.activeElement; const main = document.getElementById('main');
+  const refocus = noteFocus(main) ?? (() => (back?.isConnected ? back : main).focus({ preventScroll: true }));
   const { promise: done, resolve } = Promise.withResolvers();
   const wrong = h('p', { class: 'wrong', role: 'alert' });
   const state = h('p', { class: 'faint sending', role: 'status' });
@@ -94,8 +96,7 @@ export function openModal({ dialog, title, titleID, body, yes, dismiss, novalida
     dialog.removeEventListener('close', closedByBrowser);
     dialog.close();
     onClose();
-    const redrawn = back?.dataset?.key && [...document.querySelectorAll('[data-key]')].find((el) => el.dataset.key === back.dataset.key);
-    (redrawn || (back?.isConnected ? back : document.getElementById('main'))).focus({ preventScroll: true });
+    refocus();
     if (phase === 'acting') interim = toast('The request is already on its way. Its result follows here.', 'warn'); else resolve(null);
   }
   function closedByBrowser() { if (!dialog.open) close(); }
