@@ -88,7 +88,8 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutGroupSweep": func(tx *store.Tx) error {
 			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
 		},
-		"PutGroupPause": func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
+		"PutGroupPause":   func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
+		"PutAllJobsPause": func(tx *store.Tx) error { return tx.PutAllJobsPause(group.Name, &store.GroupPause{}) },
 		"PutGroupSchedule": func(tx *store.Tx) error {
 			return tx.PutGroupSchedule(id, group.Name, &store.GroupSchedule{State: &store.Schedule{}})
 		},
