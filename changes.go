@@ -162,7 +162,7 @@ const (
 	ChangeJobsDeleted      ChangeKind = "jobs.deleted"         // by a named actor, except for unedited jobs that this actor has created
 	ChangeJobsPaused       ChangeKind = "jobs.paused"          // also by their own policies
 	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // also by "chronos", at the end of a timed pause
-	ChangeJobsTriggered    ChangeKind = "jobs.triggered"       // in the dashboard or the command; by Trigger with an actor, and without Payload, Group, Key or At
+	ChangeJobsTriggered    ChangeKind = "jobs.triggered"       // in the dashboard or the command
 	ChangeJobsSkipped      ChangeKind = "jobs.skipped"         // by SkipRun
 	ChangeJobsUnskipped    ChangeKind = "jobs.unskipped"       // a SkipRun was taken back
 	ChangeGroupPaused      ChangeKind = "group.paused"         // by PauseGroup

@@ -116,7 +116,6 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	c.Scope.ByHand = c.Scope.ByHand || (c.Actor != "" && req.asksOnlyToRun())
 	completed, err := s.withSchedulePayloads(ctx, c, id, req)
 	if err != nil {
 		return Execution{}, err
@@ -135,11 +134,6 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	x := s.triggered(id, o)
 	x.Duplicate = isDuplicate(o)
 	return x, nil
-}
-
-// asksOnlyToRun reports whether a request has nothing by which a program describes its work.
-func (req TriggerRequest) asksOnlyToRun() bool {
-	return req.Payload == nil && req.Group == "" && req.Key == "" && req.At.IsZero()
 }
 
 // triggered is executionAfter for a trigger, whose key may have outlived its execution.

@@ -98,6 +98,6 @@ func TestOnlyTriggersByHandAreChanges(t *testing.T) {
 			r.pass(time.Hour)
 			r.call("POST", base+"/jobs/marked:trigger", `{"payload": "1", "key": "1"}`, headerByHand.name, "true").want(http.StatusAccepted)
 		}
-		equal(t, "the changes", r.story(), "ann jobs.triggered bare; ann jobs.triggered marked")
+		equal(t, "the changes", r.story(), "ann jobs.triggered marked")
 	})
 }

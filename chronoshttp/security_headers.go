@@ -60,7 +60,7 @@ func (h *Handler) allowOrigin(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	header.Set("Access-Control-Allow-Methods", "GET, PUT, POST, DELETE")
-	header.Set("Access-Control-Allow-Headers", "Authorization, Chronos-Deadline, Chronos-Keep-Level, Chronos-Position, Chronos-Repeating-For, Chronos-Request-Id, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID, X-Requested-With")
+	header.Set("Access-Control-Allow-Headers", "Authorization, Chronos-By-Hand, Chronos-Deadline, Chronos-Keep-Level, Chronos-Position, Chronos-Repeating-For, Chronos-Request-Id, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID, X-Requested-With")
 	header.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true
