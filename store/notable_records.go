@@ -51,6 +51,9 @@ func (r records) Notable(id NotableID) (*Notable, error) { return read[Notable](
 // PutNotable writes a notable change.
 func (t *Tx) PutNotable(n *Notable) error { return t.Put(NotableIDOf(n).key(), n) }
 
+// DeleteNotable removes a notable change.
+func (t *Tx) DeleteNotable(id NotableID) error { return t.Delete(id.key()) }
+
 // DeleteOldestNotable removes the oldest notable change of a kind, if there is one.
 func (t *Tx) DeleteOldestNotable(kind NotableKind) error {
 	var oldest []byte

@@ -6936,6 +6936,7 @@ type NotableList struct {
 	Added         uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
 	Removed       uint64                 `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
 	Joinable      [][]byte               `protobuf:"bytes,3,rep,name=joinable,proto3" json:"joinable,omitempty"` // IDs of the newest changes that later commands may join, newest first
+	Ended         uint64                 `protobuf:"varint,4,opt,name=ended,proto3" json:"ended,omitempty"`      // they may not join those up to this number, which another change may have undone. From feature level 10 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6989,6 +6990,13 @@ func (x *NotableList) GetJoinable() [][]byte {
 		return x.Joinable
 	}
 	return nil
+}
+
+func (x *NotableList) GetEnded() uint64 {
+	if x != nil {
+		return x.Ended
+	}
+	return 0
 }
 
 // Pruned says up to which time retention has removed executions: the latest end or due time among them; 0 = none.
@@ -10762,11 +10770,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05owner\x18\r \x01(\tR\x05owner\x12\x18\n" +
 	"\arelease\x18\x0e \x01(\tR\arelease\x12\x14\n" +
 	"\x05nodes\x18\x0f \x03(\tR\x05nodes\x12\x16\n" +
-	"\x06erased\x18\x10 \x01(\bR\x06erased\"Y\n" +
+	"\x06erased\x18\x10 \x01(\bR\x06erased\"o\n" +
 	"\vNotableList\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x18\n" +
 	"\aremoved\x18\x02 \x01(\x04R\aremoved\x12\x1a\n" +
-	"\bjoinable\x18\x03 \x03(\fR\bjoinable\"\xac\x01\n" +
+	"\bjoinable\x18\x03 \x03(\fR\bjoinable\x12\x14\n" +
+	"\x05ended\x18\x04 \x01(\x04R\x05ended\"\xac\x01\n" +
 	"\x06Pruned\x12\x10\n" +
 	"\x03any\x18\x01 \x01(\x03R\x03any\x12\x1a\n" +
 	"\btriggers\x18\x02 \x01(\x03R\btriggers\x12\x19\n" +

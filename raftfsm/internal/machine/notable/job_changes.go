@@ -17,7 +17,8 @@ var kindOfJobChange = map[command.ChangeKind]store.NotableKind{
 // command that is being applied. Report a deletion while the store still has the job as it was before.
 func (w Writer) NoteJobChange(c command.Change, cause *command.Command) error {
 	isCreation := c.Kind == command.JobPut && c.Replaces == 0
-	isUpkeep := cause.Actor == ChronosActor && !(w.HasLastWord && cause.GetResume().GetExpectUntil() != 0) // the end of a timed pause is none
+	endsTimedPause := w.HasLastWord && cause.GetResume().GetExpectUntil() != 0
+	isUpkeep := cause.Actor == ChronosActor && !endsTimedPause
 	isInBulkAction := cause.PartOf != nil && !c.Self
 	if isCreation || isUpkeep || isInBulkAction {
 		return nil

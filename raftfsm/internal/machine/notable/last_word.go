@@ -1,6 +1,7 @@
 package notable
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/chronos-go/chronos/store"
@@ -37,8 +38,8 @@ func (w Writer) endUndoneSeries(kind store.NotableKind) error {
 		}
 		other := pair[1-i]
 		list, err := w.Tx.NotableList(other)
-		if err == nil && len(list.Joinable) > 0 {
-			list.Joinable = nil
+		if err == nil && len(list.Joinable) > 0 && list.Ended < list.Added {
+			list.Ended = list.Added
 			err = w.Tx.PutNotableList(other, list)
 		}
 		if err != nil {
@@ -56,4 +57,39 @@ var replaceEachOther = []store.NotableKind{
 // hasLastWordOn reports whether a series has set the state of a job or of its group, so that no older one may do that again.
 func (w Writer) hasLastWordOn(series *store.Notable, job, group string) bool {
 	return w.HasLastWord && slices.Contains(replaceEachOther, series.Kind) && series.Group == group && slices.Contains(series.Jobs, job)
+}
+
+// partsApart is how many parts of an interrupted series stay apart. A program that keeps pausing and resuming would
+// otherwise push all other records out of the log.
+const partsApart = 3
+
+// mergeOldParts joins the two records that precede the newest parts of a series, if only an interruption has parted them.
+// It leaves those that name other jobs than the newest, because they may have the last word on these.
+func (w Writer) mergeOldParts(newest *store.Notable) error {
+	if !w.HasLastWord {
+		return nil
+	}
+	list, err := w.Tx.NotableList(newest.Kind)
+	if err != nil {
+		return err
+	}
+	var parts []*store.Notable
+	for n, err := range w.newest(list) {
+		if err != nil {
+			return err
+		}
+		if isAlike(n, newest) && slices.Equal(n.Jobs, newest.Jobs) {
+			parts = append(parts, n)
+		}
+	}
+	if len(parts) <= partsApart || !continuesAt(parts[partsApart], parts[partsApart-1].At) {
+		return nil
+	}
+	older, newer := parts[partsApart], parts[partsApart-1]
+	older.Count += newer.Count
+	older.LastAt = max(older.LastAt, newer.LastAt)
+	id := store.NotableIDOf(newer)
+	list.Removed++
+	list.Joinable = slices.DeleteFunc(list.Joinable, func(raw []byte) bool { return store.NotableID(raw) == id })
+	return errors.Join(w.Tx.PutNotable(older), w.Tx.DeleteNotable(id), w.Tx.PutNotableList(newest.Kind, list))
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
 )
 
 func TestCallsByHandAreNotable(t *testing.T) {
@@ -35,5 +36,29 @@ func TestSeriesEndsAtItsOpposite(t *testing.T) {
 		pause := pauseGroup("ada", "", "g")
 		f.note(pause, &command.Command{Actor: "ada", Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: "j", Group: "g"}}}, pause, pause)
 		f.want(summary, want)
+	}
+}
+
+// Such a program must not push the records of others out of the log.
+func TestProgramThatKeepsPausingAndResuming(t *testing.T) {
+	f := newFixture(t)
+	f.HasLastWord = true
+	f.note(pauseGroup("ada", "", "g"))
+	for range 50 {
+		f.Now += minute / 2
+		f.note(pauseGroup("shop", "", "g"), &command.Command{Actor: "shop", Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: "j", Group: "g"}}})
+	}
+	f.want(summary, "GROUP_PAUSED shop g 1 [j]; GROUP_PAUSED shop g 1 [j]; GROUP_PAUSED shop g 48 [j]; GROUP_PAUSED ada g 1 [j]; "+
+		"GROUP_RESUMED shop g 1 [j]; GROUP_RESUMED shop g 1 [j]; GROUP_RESUMED shop g 48 [j]")
+	if list, err := f.Tx.NotableList(store.NotableKind_NOTABLE_GROUP_PAUSED); err != nil || list.Added-list.Removed != 4 {
+		t.Errorf("the list is {%v}: %v", list, err)
+	}
+
+	f.Now += 2 * minute // the calls from here on are another series
+	for range 3 {
+		f.note(pauseGroup("shop", "", "g"), &command.Command{Actor: "shop", Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: "j", Group: "g"}}})
+	}
+	if n := len(f.records()); n != 9 {
+		t.Errorf("%d records, want that of ada, and for each kind three new ones and that of the first series", n)
 	}
 }

@@ -20,19 +20,31 @@ func (w Writer) countInSeries(like *store.Notable, job string) error {
 	}
 	isOvertaken := false
 	n, err := w.findJoinable(like.Kind, func(n *store.Notable) bool {
-		isRecent := n.At-seriesGap <= w.Now && w.Now <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
-		fits := !isOvertaken && isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group && n.Selection == like.Selection
+		fits := !isOvertaken && isAlike(n, like) && continuesAt(n, w.Now)
 		isOvertaken = isOvertaken || w.hasLastWordOn(n, job, like.Group)
 		return fits
 	})
 	if err != nil {
 		return err
 	}
-	if n == nil {
-		n = like
-		if err := w.makeRoomFor(n, true); err != nil {
-			return err
-		}
+	if n != nil {
+		return w.addTo(n, job, 1)
 	}
-	return w.addTo(n, job, 1)
+	if err := w.makeRoomFor(like, true); err != nil {
+		return err
+	}
+	if err := w.addTo(like, job, 1); err != nil {
+		return err
+	}
+	return w.mergeOldParts(like)
+}
+
+// isAlike reports whether a record may belong to the same series as another.
+func isAlike(n, like *store.Notable) bool {
+	return !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group && n.Selection == like.Selection
+}
+
+// continuesAt reports whether a series still lasts at a time.
+func continuesAt(n *store.Notable, at int64) bool {
+	return n.At-seriesGap <= at && at <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
 }
