@@ -21,7 +21,8 @@ func (x *execution) retryAdvice() string {
 // checkRetries counts an unfinished execution whose attempts fail, and reports it if it keeps failing.
 func (l *look) checkRetries(x *execution) {
 	j := x.job
-	isHeld := x.Wait == store.Wait_WAIT_PAUSE || (j.state.Paused && x.Wait != store.Wait_WAIT_ASSIGNED)
+	holdsRetries := j.state.Paused && (j.state.PauseHoldsAll || !l.node.AwaitsLevel)
+	isHeld := x.Wait == store.Wait_WAIT_PAUSE || (holdsRetries && x.Wait != store.Wait_WAIT_ASSIGNED)
 	isPostponed := store.NewestAttempt(x.Execution).GetReason() == store.Reason_REASON_POSTPONED
 	if isPostponed && !x.Sleeping {
 		j.postponed++

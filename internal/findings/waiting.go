@@ -151,7 +151,7 @@ func (l *look) wasGroupJustResumed(x *execution) (was bool) {
 	read := 0
 	l.noteRead(l.r.NotableReverse(store.NotableKind_NOTABLE_GROUP_RESUMED, store.NotableIDAbove(math.MaxInt64), func(n *store.Notable) bool {
 		isRecent := !l.hasLasted(n.LastAt, paceKnownAfter)
-		was = isRecent && n.Group == x.Group
+		was = isRecent && n.Group == x.Group && (n.MoreJobs || n.Selection == store.InAllJobs || slices.Contains(n.Jobs, x.job.id))
 		read++
 		return isRecent && !was && read < neighborsRead
 	}))
