@@ -184,8 +184,8 @@ type Activity struct {
 	Ended map[Status]int
 	// Retried counts the attempts that have returned an error or timed out, and were not the last of their execution.
 	Retried int
-	// Spared counts the attempts that were in a failed call of a [BatchQueue], and do not count as failures because the call
-	// was halved. Retried leaves them out.
+	// Spared counts the attempts that were in a failed call of a [BatchQueue], and do not count as failures because
+	// another item may be the cause. Retried leaves them out.
 	Spared int
 	// Backlog is the highest Kind.Backlog. For several kinds, it adds up their peaks within each minute or hour.
 	Backlog int

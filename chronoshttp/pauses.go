@@ -12,7 +12,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-var paramPauseTag = param{name: "pause_tag", kind: "string", doc: "state.pause_tag as it was seen, or none: 409 if the job has other pauses by now. A job that is not paused then stays as it is, and keeps a skip"}
+var paramPauseTag = param{name: "pause_tag", kind: "string", doc: "state.pause_tag as it was seen, or the word none if the job had no pause: 409 if the job has other pauses by now. A job that is not paused then stays as it is, and keeps a skip"}
 
 // pauseTag names the pauses that a job has.
 func pauseTag(st *store.Schedule) string {

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"net/http"
 
@@ -36,7 +37,7 @@ func checkPayload(c *call) error {
 	if body.Handler != nil && *body.Handler != j.Handler {
 		j = chronos.Job{ID: c.id, Handler: *body.Handler}
 		owner := bridge.Of(c.sched()).JobOfHandler(j.Handler)
-		mayKnowType = owner == "" || c.ask(Access{Action: ActionPut, Job: owner, Definition: &j}) == nil
+		mayKnowType = c.ask(Access{Action: ActionPut, Job: cmp.Or(owner, c.id), Definition: &j}) == nil
 	}
 	out := apijson.PayloadMistakes{Items: []apijson.PayloadMistake{}}
 	for _, m := range c.mistakesIn([]byte(body.Payload), j, mayKnowType) {

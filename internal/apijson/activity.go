@@ -12,7 +12,7 @@ type Activity struct {
 	To      time.Time              `json:"to" doc:"its end"`
 	Ended   map[chronos.Status]int `json:"ended" doc:"executions by their final status, also those that retention has removed"`
 	Retried int                    `json:"retried" doc:"attempts that failed and are tried again"`
-	Spared  int                    `json:"spared,omitempty" doc:"attempts in failed calls of a batch that were halved; they are no failures, and retried leaves them out"`
+	Spared  int                    `json:"spared,omitempty" doc:"attempts in failed calls of a batch, of which another item may be the cause; they are no failures, and retried leaves them out"`
 	Backlog int                    `json:"backlog" doc:"the highest in the period"`
 	Wait    Durations              `json:"wait" doc:"how long the attempts that ended in the period were due before they started"`
 	Run     Durations              `json:"run" doc:"how long they ran"`

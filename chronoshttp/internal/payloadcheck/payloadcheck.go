@@ -108,9 +108,6 @@ func ignoredByMethod(t reflect.Type, payload []byte) (found []Mistake) {
 	want := decoded(t, payload)
 	tried := 0
 	for m := range members(payload) {
-		if m.path.Parent() != "" {
-			continue
-		}
 		if tried += len(payload); want == nil || tried > bytesMax || len(found) == mistakesMax {
 			break
 		}
