@@ -33,7 +33,7 @@ func (m moduleCalls) PauseInAllJobs(ctx context.Context, group, note string) (is
 	if err == nil {
 		err = alignGroupPauses(ctx, c, group, jobs)
 	}
-	return out.Res.GetChanged(), c.Fail(err)
+	return out.Res.GetCount() == 0, c.Fail(err)
 }
 
 // ResumeInAllJobs ends what PauseInAllJobs has begun, and leaves the pauses of single jobs. It reports whether there was
@@ -70,12 +70,28 @@ func (m moduleCalls) AllJobsPause(group string) (pause *PausedGroup, _ error) {
 	err := m.s.view(func(r *store.Reader) error {
 		p, err := r.AllJobsPause(group)
 		if p != nil {
-			pause = new(pausedGroupFrom("", group, p))
-			pause.InAllJobs = true
+			pause = new(allJobsPauseFrom(group, p))
 		}
 		return err
 	})
 	return pause, err
+}
+
+// AllJobsPauses returns up to limit groups that are paused in all jobs, by name, from a name on.
+func (m moduleCalls) AllJobsPauses(first string, limit int) (pauses []PausedGroup, _ error) {
+	err := m.s.view(func(r *store.Reader) error {
+		return r.AllJobsPauses(first, func(group string, p *store.GroupPause) bool {
+			pauses = append(pauses, allJobsPauseFrom(group, p))
+			return len(pauses) < limit
+		})
+	})
+	return pauses, err
+}
+
+func allJobsPauseFrom(group string, p *store.GroupPause) PausedGroup {
+	pause := pausedGroupFrom("", group, p)
+	pause.InAllJobs = true
+	return pause
 }
 
 // inheritedPauses returns when each job that has a copy of a group's pause in all jobs has got it.

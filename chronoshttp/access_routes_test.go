@@ -27,7 +27,7 @@ var ofOthers = regexp.MustCompile(`(?i)hr/|SECRET`)
 // have to be refused.
 var aimedBodies = map[string][]string{
 	"search": nil, "listScheduledJobs": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
-	"listKinds": nil, "listActivity": nil, "listGroups": nil, "listGroupJobs": nil, "listHolds": nil,
+	"listKinds": nil, "listActivity": nil, "listGroups": nil, "listGroupJobs": nil, "listGroupsPausedInAllJobs": nil, "listHolds": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
@@ -220,7 +220,8 @@ type aimedRequest struct {
 }
 
 func concernsAllJobs(rt *route) bool {
-	return slices.Contains([]string{"listBackups", "eraseGroup", "listKinds", "listActivity", "raiseLevel"}, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
+	names := []string{"listBackups", "eraseGroup", "listKinds", "listActivity", "raiseLevel", "pauseGroupInAllJobs", "resumeGroupInAllJobs", "listGroupsPausedInAllJobs"}
+	return slices.Contains(names, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
 }
 
 // requestsFor returns the requests for a route: about the own job, another one and none, with each parameter and body.

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/http"
@@ -14,6 +15,11 @@ import (
 
 var allJobsPauseRoutes = []route{
 	{
+		method: "GET", path: base + "/groups:paused", action: ActionRead, name: "listGroupsPausedInAllJobs",
+		doc:    "List the groups that are paused in all jobs, by name. It needs the action for the job *",
+		status: http.StatusOK, result: apijson.PausedGroups{}, run: listGroupsPausedInAllJobs, query: []param{paramLimit, paramCursor, paramSync},
+	},
+	{
 		method: "POST", path: base + "/groups:pause", action: ActionPause, name: "pauseGroupInAllJobs",
 		doc:  "Pause one group in every job, also in jobs that are added later. It needs the action for the job *. After an error, repeat it",
 		body: apijson.PauseGroup{}, status: http.StatusOK, result: apijson.PausedInAllJobs{}, run: pauseGroupInAllJobs,
@@ -23,6 +29,30 @@ var allJobsPauseRoutes = []route{
 		doc:  "End what groups:pause has begun; the group's pauses in single jobs stay. It needs the action for the job *. After an error, repeat it",
 		body: apijson.Group{}, status: http.StatusOK, result: apijson.ResumedInAllJobs{}, run: resumeGroupInAllJobs,
 	},
+}
+
+func listGroupsPausedInAllJobs(c *call) error {
+	limit, err := c.pageSize()
+	if err := cmp.Or(c.requireForCluster(), err); err != nil {
+		return err
+	}
+	pauses, err := bridge.CallsOf(c.sched()).AllJobsPauses(c.param("cursor"), limit+1)
+	if err != nil {
+		return err
+	}
+	out := apijson.PausedGroups{Items: []apijson.PausedGroup{}}
+	for i, pause := range pauses {
+		if i == limit {
+			out.NextCursor = pause.Group
+			break
+		}
+		shown, err := c.showPausedGroup(pause)
+		if err != nil {
+			return err
+		}
+		out.Items = append(out.Items, shown)
+	}
+	return c.send(out)
 }
 
 func pauseGroupInAllJobs(c *call) error {

@@ -25,11 +25,13 @@ func (t *Tx) DeleteAllJobsPause(group string) error {
 	return t.Delete(appendAllJobsPauseKey(t.keyBuffer, group))
 }
 
-// CountAllJobsPauses counts the groups that are paused in all jobs.
-func (r records) CountAllJobsPauses() (n int, _ error) {
-	err := r.src.Scan([]byte(prefixAllJobsPauses), nil, func([]byte, func(Message) error) (bool, error) {
-		n++
-		return true, nil
+// AllJobsPauses calls fn with the groups that are paused in all jobs, in the order of their names, from the name from on.
+func (r records) AllJobsPauses(from string, fn func(group string, p *GroupPause) bool) error {
+	return r.src.Scan([]byte(prefixAllJobsPauses), appendAllJobsPauseKey(nil, from), func(key []byte, decode func(Message) error) (bool, error) {
+		p := &GroupPause{}
+		if err := decode(p); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefixAllJobsPauses):]), p), nil
 	})
-	return n, err
 }

@@ -1,9 +1,10 @@
 // The pause of a group in all jobs.
 
-import { h, jobLink, when } from './dom.js';
+import { groupHref, h, jobLink, swap, table, when } from './dom.js';
 import { get, may, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 import { Objection } from './modal.js';
+import { pager } from './pager.js';
 import { showSkipped } from './skipped.js';
 
 const named = (group) => h('code', { class: 'group' }, group);
@@ -16,7 +17,7 @@ async function pause(group) {
       'Its items and retries wait. Its schedules skip their due times, which need not run later. Running attempts finish.'],
     act: (v) => post('/groups:pause', { group, note: v.note || undefined }),
   });
-  if (done?.was_paused) toast(`The group was already paused in all jobs${why(done.pause ?? {})}`, 'warn');
+  if (done?.was_paused) toast(`The group was already paused in all jobs${why(done.pause ?? {})}. One resume ends it for all.`, 'warn');
   else if (done) toast('Paused the group in all jobs');
   return done;
 }
@@ -34,7 +35,7 @@ async function resume(group, seen) {
       ...(own.length ? [h('strong', null, 'These jobs have a pause of their own, which stays until you end it there:'), perJob(own)] : [])],
     async check() {
       const now = (await get(`/groups:jobs${query({ group, limit: 1, sync: true })}`)).pause_in_all_jobs;
-      if (now && now.paused_at !== seen?.paused_at) throw new Objection(`Nothing was resumed, because the group was paused anew${why(now)}.`, 'Resume anyway');
+      if (now && (now.paused_at !== seen?.paused_at || why(now) !== why(seen))) throw new Objection(`Nothing was resumed, because its pause has changed meanwhile. It is paused${why(now)}.`, 'Resume anyway');
     },
     act: () => post('/groups:resume', { group }),
   });
@@ -51,11 +52,30 @@ async function resume(group, seen) {
 export function allJobsPause(group, { pause_in_all_jobs: paused, can_pause: canPause, can_resume: canResume }, jobs, run) {
   const button = (label, act) => h('button', { type: 'button', id: 'pause-all', 'data-key': 'pause all', on: { click: run(() => act(group, paused)) } }, label);
   const isHalfResumed = !paused && jobs.some((w) => w.pause?.in_all_jobs);
-  const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, text, !canResume && may('resume') && ' Only somebody who may resume every job can end that.');
+  const notice = (...text) => h('p', { class: 'notice warn', id: 'paused-in-all' }, text, !canResume && may('resume') && '. Only somebody who may resume every job can end that.');
   if (paused) return { button: canResume && button('Resume in all jobs', resume), notice: notice('Paused in all jobs ', when(paused.paused_at, false), why(paused)) };
-  if (isHalfResumed) return { button: canResume && button('Resume in all jobs', resume), notice: notice('A resume in all jobs has not finished, so some jobs still hold the group.') };
+  if (isHalfResumed) return { button: canResume && button('Resume in all jobs', resume), notice: notice('A resume in all jobs has not finished, so some jobs still hold the group') };
   return {
     button: canPause && button('Pause in all jobs', pause),
     notice: !canPause && may('pause') && h('p', { class: 'faint' }, 'You may pause only some jobs. In the others, the group goes on.'),
   };
+}
+
+// allJobsPausesCard lists the groups that are paused in all jobs. Nothing else shows one that has no work.
+export function allJobsPausesCard(after) {
+  const node = h('section', { class: 'card', id: 'paused-in-all-jobs', hidden: true });
+  const pages = pager('groups paused in all jobs', after);
+  const read = (params) => get(`/groups:paused${query(params)}`).catch((e) => { if ([403, 404, 405].includes(e.status)) return { items: [] }; throw e; }); // the user may read only some jobs, or a node of the last release answers
+
+  async function update() {
+    const page = await pages.read(read);
+    if (!page) return;
+    node.hidden = !page.items.length;
+    swap(node, !node.hidden && [h('h2', null, 'Groups that are paused in all jobs'),
+      table('Groups that are paused in all jobs, by name', ['Group', 'Since', 'By'], page.items.map((g) => [
+        h('div', { class: 'item' }, h('a', { href: groupHref(g.group), class: 'group', 'data-key': `paused in all ${g.group}` }, g.group)),
+        when(g.paused_at, false), h('div', { class: 'words' }, g.paused_by, g.pause_note && `: ${g.pause_note}`)])),
+      pages.buttons(page)]);
+  }
+  return { node, update };
 }

@@ -27,7 +27,7 @@ func (c *command) pauseInAllJobs(ctx context.Context, group, note string) error 
 	case done.Pause == nil:
 		err = c.say("Somebody has just resumed group %q again.", group)
 	case done.WasPaused:
-		err = c.say("Nothing has changed. %s", c.sentenceOfPause(*done.Pause))
+		err = c.say("It was paused before. %s", c.sentenceOfPause(*done.Pause))
 	default:
 		err = c.say("Group %q is paused in all jobs. Its running attempts finish.", group)
 	}

@@ -19,7 +19,13 @@ const (
 func TestPauseAndResumeInAllJobs(t *testing.T) {
 	withCustomers(t, func(s customers) {
 		s.says(exitDone, pauseAnn+" --note fraud", "is paused in all jobs", "!Warning")
-		s.says(exitDone, pauseAnn+" --note again", "Nothing has changed", "by eve: fraud")
+		for _, note := range []string{"fraud", "audit", "audit", "fraud"} {
+			s.says(exitDone, pauseAnn+" --note "+note, "It was paused before", "by eve: fraud", "!audit; also", "!eve: fraud; also by eve: fraud")
+		}
+		s.says(exitDone, "paused-groups bill", "fraud; also by eve: audit")
+		s.says(exitDone, "pause --all-jobs --group c/idle")
+		s.says(exitDone, "paused-groups --all-jobs", "c/ann", "c/idle", "!c/bob")
+		s.says(exitDone, "paused-groups --all-jobs --limit 1", "c/ann", "!c/idle")
 		x := s.r.MustTrigger("idle", chronos.TriggerRequest{Group: "c/ann"})
 		s.says(exitDone, "resume idle --group c/ann", "still waits in idle", "chronos "+resumeAnn, "!is not paused")
 		s.says(exitDone, "resume idle --groups-before 0s", "0 groups are resumed")

@@ -35,16 +35,27 @@ func (a *api) pauseOf(ctx context.Context, jobID, group string) (pause *apijson.
 func (c *command) pausedGroupsCommand() *cobra.Command {
 	var group string
 	var limit int
+	var allJobs bool
 	cmd := &cobra.Command{
-		Use: "paused-groups JOB", Short: "List the paused groups of a job",
-		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it.",
+		Use: "paused-groups JOB | --all-jobs", Short: "List the paused groups of a job",
+		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it. With --all-jobs, list the groups that are paused in\nall jobs, also those that have no work.",
 		Example: `  chronos paused-groups bookings
   chronos paused-groups bookings --group account/17`,
-		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if allJobs && len(args) == 0 {
+				return notBoth(cmd, "all-jobs", "group")
+			}
+			return needsJobOrAllJobs(&allJobs, needs("the ID of a job"))(cmd, args)
+		},
+		ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{}
 			if err := checkGroupFlag(cmd, group, args); err != nil {
 				return err
+			}
+			path, none := "/groups:paused", "no group is paused in all jobs"
+			if !allJobs {
+				path, none = jobPath(args[0], ":paused-groups"), args[0]+" has no paused group"
 			}
 			if group != "" {
 				query.Set("group", group)
@@ -55,7 +66,7 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 			}
 			defer a.close()
 			more := false
-			items := a.list(cmd.Context(), jobPath(args[0], ":paused-groups"), query, limit, &more)
+			items := a.list(cmd.Context(), path, query, limit, &more)
 			switch {
 			case c.json:
 				return c.printItems(items, &more)
@@ -63,10 +74,11 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 				return c.printPauseOfGroup(cmd.Context(), a, args[0], group, items)
 			}
 			t, err := c.pausedGroupsTable(items)
-			return c.printTable(t, err, args[0]+" has no paused group", more)
+			return c.printTable(t, err, none, more)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only this `GROUP`")
+	cmd.Flags().BoolVar(&allJobs, "all-jobs", false, "in place of a job: the groups that are paused in all jobs")
 	limitFlag(cmd, &limit, 100)
 	return cmd
 }

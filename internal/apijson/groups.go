@@ -31,7 +31,7 @@ type GroupJobs struct {
 
 // PausedInAllJobs is the answer to a request to pause a group in all jobs.
 type PausedInAllJobs struct {
-	WasPaused bool         `json:"was_paused" doc:"it was paused in all jobs before, and that pause keeps its actor and note"`
+	WasPaused bool         `json:"was_paused" doc:"it was paused in all jobs before, and the note of that pause has got this request"`
 	Pause     *PausedGroup `json:"pause,omitempty" doc:"absent if somebody has just ended it"`
 }
 

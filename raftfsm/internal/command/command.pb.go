@@ -2244,7 +2244,7 @@ func (x *ResumeGroup) GetGroup() string {
 }
 
 // PauseInAllJobs begins or ends the pause of a group in all jobs. The caller then sends an AlignGroupPause for each job
-// that has the group. From feature level 10 on.
+// that has the group. Result.count is 1 if the group has had such a pause before this one. From feature level 10 on.
 type PauseInAllJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`

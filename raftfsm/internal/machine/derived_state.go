@@ -49,7 +49,7 @@ type records interface {
 	Sweeps(fn func(job string, s *store.Sweep) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
 	GroupSweeps(fn func(store.GroupSweepID)) error
-	CountAllJobsPauses() (int, error)
+	AllJobsPauses(from string, fn func(group string, p *store.GroupPause) bool) error
 	Followers(fn func(job string, since uint64, f *store.Follower) (bool, error)) error
 	FollowNotices(from uint64, fn func(*store.FollowNotice) (bool, error)) error
 }
@@ -160,11 +160,9 @@ func (d *derived) addActive(job, exec string, a *store.Active) (more bool, _ err
 
 // addOtherWork adds what follows from pauses in all jobs, sweeps, queues and the rules of followers.
 func (d *derived) addOtherWork(r records) error {
-	pauses, err := r.CountAllJobsPauses()
-	if err != nil {
+	if err := r.AllJobsPauses("", func(string, *store.GroupPause) bool { d.allJobsPauses++; return true }); err != nil {
 		return err
 	}
-	d.allJobsPauses += pauses
 	if err := r.GroupSweeps(func(id store.GroupSweepID) { d.groupSweeps[id] = true }); err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"strings"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -28,7 +30,7 @@ func (e *entry) passesAllJobsPause(g groupState) (bool, error) {
 	return pause == nil && err == nil, err
 }
 
-// pauseInAllJobs begins or ends the pause of a group in all jobs. A group that has one keeps its actor and note.
+// pauseInAllJobs begins or ends the pause of a group in all jobs. A group has only one, whose note gets the further requests.
 func (e *entry) pauseInAllJobs(c *command.PauseInAllJobs) (*command.Result, error) {
 	if res := refuseGroupName(c.Group); res != nil {
 		return res, nil
@@ -36,12 +38,33 @@ func (e *entry) pauseInAllJobs(c *command.PauseInAllJobs) (*command.Result, erro
 	if c.Ends {
 		return e.endAllJobsPause(c.Group)
 	}
-	if old, err := e.allJobsPause(c.Group); err != nil || old != nil {
-		return &command.Result{}, err
+	old, err := e.allJobsPause(c.Group)
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		return e.addToAllJobsPause(c.Group, old)
 	}
 	setValue(e, &e.m.allJobsPauses, e.m.allJobsPauses+1)
 	pause := &store.GroupPause{Number: e.nextSequence(), At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note, Requested: true}
 	return &command.Result{Changed: true}, e.tx.PutAllJobsPause(c.Group, pause)
+}
+
+// furtherNotesMax is the size of a note from which on further requests are only in the audit log.
+const furtherNotesMax = 4 << 10
+
+// addToAllJobsPause notes a further request, so that whoever resumes the group sees all reasons. Result.Count is 1.
+func (e *entry) addToAllJobsPause(name string, pause *store.GroupPause) (*command.Result, error) {
+	further := strings.TrimSuffix("also by "+e.cmd.Actor+": "+e.cmd.Note, ": ")
+	notes := "; " + pause.Note + "; "
+	isFirst := e.cmd.Actor == pause.Actor && (e.cmd.Note == "" || strings.HasPrefix(notes, "; "+e.cmd.Note+"; "))
+	if isFirst || strings.Contains(notes, "; "+further+"; ") {
+		return &command.Result{Count: 1}, nil
+	}
+	if len(pause.Note) < furtherNotesMax {
+		pause.Note = strings.TrimPrefix(pause.Note+"; "+further, "; ")
+	}
+	return &command.Result{Count: 1, Changed: true}, e.tx.PutAllJobsPause(name, pause)
 }
 
 // endAllJobsPause removes the pause of a group in all jobs, and leaves its copies.
@@ -88,7 +111,8 @@ func (e *entry) alignGroupPause(c *command.AlignGroupPause) (*command.Result, er
 	if err != nil || job.record == nil {
 		return notFound("job", c.Job), err
 	}
-	if pause, err := e.pauseOrInherit(job, c.Group); err != nil || !pause.GetInherited() {
+	pause, err := e.pauseOrInherit(job, c.Group)
+	if err != nil || !pause.GetInherited() {
 		return &command.Result{}, err
 	}
 	inAll, err := e.allJobsPause(c.Group)
@@ -97,6 +121,10 @@ func (e *entry) alignGroupPause(c *command.AlignGroupPause) (*command.Result, er
 	}
 	if inAll == nil {
 		return e.resumeGroup(job, &command.ResumeGroup{Job: c.Job, Group: c.Group})
+	}
+	pause.Actor, pause.Note = inAll.Actor, inAll.Note
+	if err := e.tx.PutGroupPause(job.id, c.Group, pause); err != nil {
+		return nil, err
 	}
 	if err := e.holdBackGroup(job, c.Group); err != nil {
 		return nil, err
