@@ -56,7 +56,7 @@ const ends = {
   retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now'],
 };
 
-export const endsPauseText = 'It returns to the head of its group. The pause ends, unless others of the group have failed, too.';
+export const endsPauseText = 'It returns to the head of its group. The pause that it has caused ends, unless others of the group have failed, too.';
 
 const isLeftOut = (x) => leftOutStatuses.includes(x.status);
 const neverRan = (x) => isLeftOut(x) && x.origin !== 'trigger';

@@ -170,7 +170,8 @@ export function bulkBar(after) {
     const confirm = (values) => { const n = options.chosen(values).count; return { label: question(n, how.unit).slice(0, -1), idle: n <= 0 }; };
     const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
-      title: question(total, noun), text: [which, payloadsHidden && h('strong', null, notSearchedText), how.text, ...options.remarks].filter(Boolean), confirm, danger: how.danger, dismiss: 'Close',
+      title: action === 'redrive' && options.choices.length ? how.question(`some of ${plural(total, noun)}`) : question(total, noun),
+      text: [which, payloadsHidden && h('strong', null, notSearchedText), how.text, ...options.remarks].filter(Boolean), confirm, danger: how.danger, dismiss: 'Close',
       choices: options.choices, fields: ids ? [] : [...options.fields, noteField], act: (values) => values,
     });
     if (!yes) return;

@@ -4,6 +4,7 @@ import { chip, count, empty, facts, h, jobLink, plural, section, setNow, swap, t
 import { get } from './api.js';
 import { about, chipOf, findingsOfPage, toneOfCodes } from './findings.js';
 import { waitText } from './status.js';
+import { holdsIn } from './held.js';
 import { statusTiles, toneOfWarning } from './tiles.js';
 import { restoreNotice, restoreText } from './restored.js';
 
@@ -11,12 +12,12 @@ export function clusterPage() {
   const error = h('div'); const warnings = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
 
   const withFindings = findingsOfPage();
-  const update = () => withFindings(get('/cluster'), draw);
+  const update = () => withFindings(get('/cluster').then(async (st) => [st, await holdsIn(st)]), draw);
 
-  function draw(st, findings) {
+  function draw([st, holds], findings) {
     setNow(st.now);
     swap(warnings, (st.warnings || []).map((w) => warning(w, findings)), restoreNotice(st.restored, findings));
-    swap(tiles, statusTiles(st, findings));
+    swap(tiles, statusTiles(st, holds, findings));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st, findings)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
       waitText(w),

@@ -218,7 +218,7 @@ export function executionsPage() {
     (n.count > replaced || n.count_is_floor || (!replaced && !asked.never_ran && found.items.length > 0)) && h('span', { class: 'buttons' },
       asked.stage === 'retrying' && actOn(asked, () => `Retry ${all} now`, { id: 'retry-all', 'data-key': 'retry all', class: 'primary' }, 'retry'),
       actOn(asked, label, { id: 'all', 'data-key': 'all', class: !hasExpired && (asked.stage === 'failed' || asked.never_ran) && 'primary' }),
-      ['failed', 'other'].includes(asked.stage) && actOn(asked, () => (n.count === 1 ? 'Dismiss it' : 'Dismiss all'), { id: 'dismiss-all', 'data-key': 'dismiss all', class: hasExpired && 'primary' }, 'dismiss')));
+      ['failed', 'other'].includes(asked.stage) && (dismissed < n.count || n.count_is_floor || !dismissed) && actOn(asked, () => (n.count === 1 ? 'Dismiss it' : 'Dismiss all'), { id: 'dismiss-all', 'data-key': 'dismiss all', class: hasExpired && 'primary' }, 'dismiss')));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]

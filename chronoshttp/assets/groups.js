@@ -198,7 +198,7 @@ function cause(job, { group, failed, failure, paused_by: by, pause_note: why, in
   return h('span', null, h('a', { href: executionHref(failure.id), 'data-key': `cause ${job} ${group}` }, 'An execution has failed'), failure.error && [': ', h('span', { class: 'wrong' }, failure.error.slice(0, 300))]);
 }
 
-const repairs = '“Run the failure again” puts a failed execution back at the head of its group, and ends the pause. “Resume group” goes on without it.';
+const repairs = '“Run the failure again” puts a failed execution back at the head of its group, and ends the pause that it has caused. “Resume group” goes on without it.';
 
 // groupState shows a heading, what a group has in one job, and its buttons. work is as for groupButtons.
 export function groupState(group, work, heading, after) {

@@ -15,6 +15,9 @@ export const withHolds = (kinds, holds) => kinds.map((k) => {
   return { ...k, held, backlog: k.backlog - held };
 });
 
+// holdsIn is readHolds for the backlog of a status.
+export const holdsIn = async (st) => (st.waiting.length ? readHolds() : nothing);
+
 export const heldText = (n) => `${count(n)} held by a pause`;
 
 const faint = (...text) => h('span', { class: 'faint' }, text);
@@ -39,7 +42,7 @@ export function heldCard() {
   function show({ items, jobs, count: n, count_is_floor: isFloor }) {
     node.hidden = !items.length;
     swap(node, items.length > 0 && [h('h2', null, `${isFloor ? 'At least ' : ''}${plural(n, 'execution is', 'executions are')} held by a pause`),
-      table('Pauses that hold work, the largest first', ['Paused', { name: 'By', class: 'most' }, 'Since', 'Ends', { name: 'Held', class: 'right' }], items.map(row)),
+      table('Pauses that hold work, the largest first', ['Paused', 'By', 'Since', 'Ends', { name: 'Held', class: 'right' }], items.map(row)),
       jobs > items.length && h('p', { class: 'faint remark' }, `These are ${items.length} of ${isFloor ? 'at least ' : ''}${count(jobs)} jobs. `, h('a', { href: '#/jobs?view=paused', 'data-key': 'paused jobs' }, 'All paused jobs'))]);
   }
   return { node, show };

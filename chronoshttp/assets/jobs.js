@@ -14,6 +14,7 @@ import { newJobLink } from './job_actions.js';
 import { byUrgency, jobsHref, kindLink, kindName } from './kinds.js';
 import { failed, readKinds, succeeded, sum } from './numbers.js';
 import { searchBox } from './search.js';
+import { holdsIn, withHolds } from './held.js';
 import { statusTiles } from './tiles.js';
 
 // views are the states by which the list can be filtered, with the parameter of the API,
@@ -79,22 +80,22 @@ export function jobsPage() {
     const mine = ++turn;
     const q = search.text();
     const cluster = get('/cluster');
-    const read = Promise.all([cluster.then((st) => readJobs(view, { q, kind, labels: label.value.trim() }, shown, st)), cluster, search.update()]);
-    await withFindings(read, ([jobs, status], findings) => {
-      if (mine === turn) draw(jobs, status, findings); // or the filter has changed since
+    const read = Promise.all([cluster.then((st) => readJobs(view, { q, kind, labels: label.value.trim() }, shown, st)), cluster, cluster.then(holdsIn), search.update()]);
+    await withFindings(read, ([jobs, status, holds], findings) => {
+      if (mine === turn) draw(jobs, status, holds, findings); // or the filter has changed since
     });
   }
 
-  function draw(jobs, status, findings) {
+  function draw(jobs, status, holds, findings) {
     setNow(status.now);
     swap(error);
     swap(restored, restoreNotice(status.restored, findings));
-    swap(tiles, statusTiles(status, findings));
+    swap(tiles, statusTiles(status, holds, findings));
     tabs.forEach((tab, i) => { setText(tab.lastChild, countOf(jobs.summary, views[i][2])); });
     const { more } = jobs;
     swap(found, !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`);
     folds.hidden = !jobs.folded.length;
-    swap(folds, !folds.hidden && foldedTable(jobs.folded, findings));
+    swap(folds, !folds.hidden && foldedTable(withHolds(jobs.folded, holds), findings));
     selection.show(jobs.items);
     if (!jobs.items.length && (jobs.folded.length || search.hasMatches())) { swap(list); return; }
     if (!jobs.items.length) {

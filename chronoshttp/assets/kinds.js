@@ -25,6 +25,7 @@ export const isMostlyHeld = (kind) => kind.held > 0 && kind.held >= kind.backlog
 export function trendOf(kind) {
   const perMinute = kind.growth * 60;
   if (kind.blocked > kind.backlog / 2) return { sign: '■', text: 'blocked' };
+  if (kind.done_at && kind.blocked > 0) return { sign: '↘', text: `shrinks; ${count(kind.blocked)} blocked` };
   if (kind.done_at) return { sign: '↘', text: doneText(new Date(Math.max(Date.parse(kind.done_at), now() + 1000))) };
   return perMinute >= 0.5 ? { sign: '↗', text: `grows by ${rounded(perMinute)} a minute` } : { sign: '→', text: 'does not shrink' };
 }

@@ -69,7 +69,7 @@ export function overviewPage() {
     const first = kinds.filter((k, i) => i < kindsAtFirst || about(findings, 'kind', k.name).length > 0 || hasTrend(k) || failedAttempts(k.last_minutes) > 0);
     work.hidden = !kinds.length;
     swap(work, kindsTable(allKinds ? kinds : first, findings),
-      kinds.length > first.length && foldButton('kinds', allKinds, `Show all ${kinds.length} handlers`, () => { allKinds = !allKinds; drawKinds(kinds, findings); }));
+      kinds.length > first.length && foldButton('kinds', allKinds, `Show ${kinds.length - first.length} more`, () => { allKinds = !allKinds; drawKinds(kinds, findings); }));
   }
 
   function drawScheduled({ items, kinds }, findings, counted) {

@@ -65,11 +65,16 @@ export async function resume(job) {
 export async function skip(job) {
   const due = job.state.next_due;
   const back = job.state.skip_due === due;
+  async function explain(problem) {
+    if (problem.code !== 'conflict') throw problem;
+    const { state } = await getCurrent(`/jobs/${path(job.id)}`);
+    throw new Error(`Nothing was changed, because ${state.paused ? `the job has been paused ${pausesText(state)}. It stays paused` : 'this run is not the next one any more'}.`);
+  }
   const done = await ask({
     title: back ? `Run ${job.id} at its next due time?` : `Skip the next run of ${job.id}?`,
     text: back ? `The run at ${time(due)} is not skipped any more.` : `The schedule starts nothing at ${time(due)}. The history records it as skipped.`,
     confirm: back ? 'Run it' : 'Skip it',
-    act: () => post(`/jobs/${path(job.id)}:${back ? 'unskip' : 'skip'}`, { due }),
+    act: () => post(`/jobs/${path(job.id)}:${back ? 'unskip' : 'skip'}`, { due }).catch(explain),
   });
   if (done) toast(back ? `${job.id} runs at its next due time` : `Skipping the next run of ${job.id}`);
   return done;

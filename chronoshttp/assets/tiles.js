@@ -2,6 +2,7 @@
 
 import { count, h, plural, span, when } from './dom.js';
 import { toneOfCodes } from './findings.js';
+import { heldText } from './held.js';
 import { ageOf } from './numbers.js';
 
 export function tile(name, value, more, kind) {
@@ -15,17 +16,19 @@ const otherCodes = { no_spare_voter: 'node-down', no_room: 'disk-full' };
 
 export const toneOfWarning = ({ kind }, findings) => toneOfCodes(findings, kind.replaceAll('_', '-'), otherCodes[kind]);
 
-export function statusTiles(st, findings) {
+// statusTiles takes the answers of /cluster and of holdsIn.
+export function statusTiles(st, holds, findings) {
   const tone = (...codes) => toneOfCodes(findings, ...codes);
   const active = st.clustered ? st.members.reduce((n, m) => n + m.attempts, 0) : st.attempts;
-  const waiting = st.waiting.reduce((n, w) => n + w.count, 0);
+  const due = st.waiting.reduce((n, w) => n + w.count, 0);
+  const held = Math.min(due, holds.count); const waiting = due - held;
   const age = Math.max(0, ...st.waiting.map(ageOf));
   const nobody = st.waiting.some((w) => w.nobody);
   const trouble = Object.keys(st.trouble || {}).length;
   return [
     tile('Due next', when(st.next_due), null),
     st.stale ? tile('Running', 'unknown') : tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    !st.partial && tile('Backlog', count(waiting), nobody ? `no node can run ${waiting === 1 ? 'it' : 'some of them'}` : age > 0 && `the oldest for ${span(age)}`, nobody ? tone('nobody') : ''),
+    !st.partial && tile('Backlog', count(waiting), nobody ? `no node can run ${waiting === 1 ? 'it' : 'some of them'}` : held > 0 ? `and ${heldText(held)}` : age > 0 && `the oldest for ${span(age)}`, nobody ? tone('nobody') : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? tone('no-leader') : ''),
     ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), toneOfWarning(w, findings))),
     st.error && tile('Stopped', 'yes', st.error, tone('scheduler-error')),

@@ -18,6 +18,7 @@ var supportPage = template.Must(template.New("").Parse(`<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <title>Support</title>
+<style>body { font-family: system-ui; max-width: 40rem; margin: 2rem auto; padding: 0 1rem } input, button { font: inherit; padding: .4rem }</style>
 <h1>Find a customer</h1>
 <form method="post"><label>Address <input name="email" value="{{.Email}}" required autofocus></label> <button>Find</button></form>
 {{range .Accounts -}}

@@ -63,6 +63,10 @@ func TestOverviewNamesPausesThatHoldWork(t *testing.T) {
 	b.lacks("#held", "ann")
 	b.has("#state", "36 more held by a pause")
 	b.lacks("#state", "a turn")
+	for _, page := range []string{"jobs", "cluster"} {
+		b.visit(page)
+		b.has(".tile", "Backlog\n0\nand 105 held by a pause")
+	}
 
 	play(func(s *troubles.Service) {
 		_, err := s.ResumeAll(s.Ctx, nil)

@@ -46,7 +46,7 @@ func TestSharesCountEachAttempt(t *testing.T) {
 			})
 			enqueueNumbered(s, job, 10, noGroup)
 		}
-		handleJob(s, chronos.Job{ID: "retries", Parallel: 4, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, Max: time.Hour}}, func(_ context.Context, x chronos.Execution) error {
+		handleJob(s, chronos.Job{ID: "retries", Parallel: 4, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, Max: time.Hour, NoJitter: true}}, func(_ context.Context, x chronos.Execution) error {
 			if x.Note < "2" {
 				return troubles.ErrRefused
 			}
@@ -98,6 +98,10 @@ func TestButtonsNameWhatTheyChange(t *testing.T) {
 	b.open(st.base, "")
 	b.click("#attention li:has([data-key*='\"mail\"']) > a")
 	b.has("#found", "1 failed execution")
+	b.visit("executions?job=mail&stage=failed")
+	b.click("#all")
+	b.has("#dialog-title", "Run some of 14 failed executions again?")
+	b.click(dismissButton)
 	for _, c := range []struct{ page, button, label, question string }{
 		{"job=mail&stage=failed", "#all", "Run 1 of 14 again", "Run 1 execution again"},
 		{"job=codes&stage=failed", "#all", "Run 2 of 7 again", "Run 2 executions again"},

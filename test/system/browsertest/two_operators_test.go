@@ -31,7 +31,7 @@ func TestTwoOperatorsOnJobs(t *testing.T) {
 	l.click("[data-key='skip report']")
 	l.s.must(l.s.Pause(bob, "report", "migration"))
 	l.click(confirmButton)
-	l.has("dialog .wrong", "stays paused")
+	l.has("dialog .wrong", "paused by bob (migration). It stays paused")
 	l.wantPaused("report", true)
 	l.click(dismissButton)
 
