@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.27.0
 
-require github.com/chronos-go/chronos v0.0.0-20270110040422-b2d4a88425e4
+require github.com/chronos-go/chronos v0.0.0-20270110080054-b87a0890ded2
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
