@@ -220,7 +220,7 @@ type aimedRequest struct {
 }
 
 func concernsAllJobs(rt *route) bool {
-	names := []string{"listBackups", "eraseGroup", "listKinds", "listActivity", "raiseLevel", "pauseGroupInAllJobs", "resumeGroupInAllJobs", "listGroupsPausedInAllJobs"}
+	names := []string{"listBackups", "eraseGroup", "listKinds", "listActivity", "raiseLevel", "pauseGroupInAllJobs", "resumeGroupInAllJobs"}
 	return slices.Contains(names, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
 }
 

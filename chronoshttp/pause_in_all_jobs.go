@@ -1,7 +1,6 @@
 package chronoshttp
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"net/http"
@@ -16,7 +15,7 @@ import (
 var allJobsPauseRoutes = []route{
 	{
 		method: "GET", path: base + "/groups:paused", action: ActionRead, name: "listGroupsPausedInAllJobs",
-		doc:    "List the groups that are paused in all jobs, by name. It needs the action for the job *",
+		doc:    "List the groups that are paused in all jobs, by name. It is empty for a caller who may not read the job *",
 		status: http.StatusOK, result: apijson.PausedGroups{}, run: listGroupsPausedInAllJobs, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
@@ -33,14 +32,17 @@ var allJobsPauseRoutes = []route{
 
 func listGroupsPausedInAllJobs(c *call) error {
 	limit, err := c.pageSize()
-	if err := cmp.Or(c.requireForCluster(), err); err != nil {
+	if err != nil {
 		return err
+	}
+	out := apijson.PausedGroups{Items: []apijson.PausedGroup{}}
+	if !c.canRead(AllJobs) {
+		return c.send(out)
 	}
 	pauses, err := bridge.CallsOf(c.sched()).AllJobsPauses(c.param("cursor"), limit+1)
 	if err != nil {
 		return err
 	}
-	out := apijson.PausedGroups{Items: []apijson.PausedGroup{}}
 	for i, pause := range pauses {
 		if i == limit {
 			out.NextCursor = pause.Group

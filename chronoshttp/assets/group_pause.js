@@ -65,7 +65,7 @@ export function allJobsPause(group, { pause_in_all_jobs: paused, can_pause: canP
 export function allJobsPausesCard(after) {
   const node = h('section', { class: 'card', id: 'paused-in-all-jobs', hidden: true });
   const pages = pager('groups paused in all jobs', after);
-  const read = (params) => get(`/groups:paused${query(params)}`).catch((e) => { if ([403, 404, 405].includes(e.status)) return { items: [] }; throw e; }); // the user may read only some jobs, or a node of the last release answers
+  const read = (params) => get(`/groups:paused${query(params)}`).catch((e) => { if ([404, 405].includes(e.status)) return { items: [] }; throw e; }); // during an upgrade, a node of the last release may answer
 
   async function update() {
     const page = await pages.read(read);

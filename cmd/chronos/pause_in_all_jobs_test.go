@@ -67,6 +67,7 @@ func TestPauseInAllJobsNeedsAllJobs(t *testing.T) {
 		limited.says(exitFailed, pauseAnn, "may not")
 		s.says(exitDone, pauseAnn+" --note fraud")
 		limited.says(exitDone, "why --all-jobs --group c/ann", "is paused in all jobs", "!fraud")
+		limited.says(exitDone, "paused-groups --all-jobs", "!c/ann")
 		limited.says(exitFailed, resumeAnn, "may not")
 		limited.says(exitFailed, endAnn, "the pause in all jobs goes on")
 		s.says(exitDone, endAnn, "That pause ends last")

@@ -38,7 +38,7 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 	var allJobs bool
 	cmd := &cobra.Command{
 		Use: "paused-groups JOB | --all-jobs", Short: "List the paused groups of a job",
-		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it. With --all-jobs, list the groups that are paused in\nall jobs, also those that have no work.",
+		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it. With --all-jobs, list the groups that are paused in\nall jobs, also those that have no work, if you may read all jobs.",
 		Example: `  chronos paused-groups bookings
   chronos paused-groups bookings --group account/17`,
 		Args: func(cmd *cobra.Command, args []string) error {
