@@ -43,9 +43,12 @@ func (a account) Page() string {
 
 // support serves the page to those who may use the dashboard.
 func (p *shop) support(token string) endpoint {
-	authorize := withToken(token)
+	isSignedIn := func(r *http.Request) bool {
+		_, err := withToken(token)(r, chronoshttp.Access{})
+		return err == nil
+	}
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if _, err := authorize(r, chronoshttp.Access{}); err != nil {
+		if !isSignedIn(r) {
 			w.Header().Set("WWW-Authenticate", challenge)
 			http.Error(w, "sign in as for the dashboard", http.StatusUnauthorized)
 			return nil

@@ -1,7 +1,7 @@
 package notable
 
 import (
-	"errors"
+	"cmp"
 	"slices"
 
 	"github.com/chronos-go/chronos/store"
@@ -74,22 +74,20 @@ func (w Writer) mergeOldParts(newest *store.Notable) error {
 		return err
 	}
 	var parts []*store.Notable
-	for n, err := range w.newest(list) {
-		if err != nil {
-			return err
-		}
+	older, err := w.findIn(list, func(n *store.Notable) bool {
 		if isAlike(n, newest) && slices.Equal(n.Jobs, newest.Jobs) {
 			parts = append(parts, n)
 		}
+		return len(parts) > partsApart
+	})
+	if older == nil || !continuesAt(older, parts[partsApart-1].At) {
+		return err
 	}
-	if len(parts) <= partsApart || !continuesAt(parts[partsApart], parts[partsApart-1].At) {
-		return nil
-	}
-	older, newer := parts[partsApart], parts[partsApart-1]
+	newer := parts[partsApart-1]
 	older.Count += newer.Count
 	older.LastAt = max(older.LastAt, newer.LastAt)
 	id := store.NotableIDOf(newer)
 	list.Removed++
 	list.Joinable = slices.DeleteFunc(list.Joinable, func(raw []byte) bool { return store.NotableID(raw) == id })
-	return errors.Join(w.Tx.PutNotable(older), w.Tx.DeleteNotable(id), w.Tx.PutNotableList(newest.Kind, list))
+	return cmp.Or(w.Tx.PutNotable(older), w.Tx.DeleteNotable(id), w.Tx.PutNotableList(newest.Kind, list))
 }

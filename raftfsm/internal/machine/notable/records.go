@@ -1,7 +1,6 @@
 package notable
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/chronos-go/chronos/store"
@@ -22,27 +21,25 @@ func (w Writer) findJoinable(kind store.NotableKind, fits func(*store.Notable) b
 	if err != nil {
 		return nil, err
 	}
-	for n, err := range w.newest(list) {
-		if err != nil || (n.Number > list.Ended && fits(n)) {
-			return n, err
+	return w.findIn(list, func(n *store.Notable) bool { return n.Number > list.Ended && fits(n) })
+}
+
+// findIn returns the newest record that a list names and that fits, nil if none does.
+func (w Writer) findIn(list *store.NotableList, fits func(*store.Notable) bool) (*store.Notable, error) {
+	for _, raw := range list.Joinable {
+		id := store.NotableID(raw)
+		if !id.IsValid() { // a backup may be forged
+			continue
+		}
+		n, err := w.Tx.Notable(id)
+		if err != nil {
+			return nil, err
+		}
+		if n != nil && fits(n) {
+			return n, nil
 		}
 	}
 	return nil, nil
-}
-
-// newest iterates over the series or deployments that a list names, newest first.
-func (w Writer) newest(list *store.NotableList) iter.Seq2[*store.Notable, error] {
-	return func(yield func(*store.Notable, error) bool) {
-		for _, raw := range list.Joinable {
-			id := store.NotableID(raw)
-			if !id.IsValid() { // a backup may be forged
-				continue
-			}
-			if n, err := w.Tx.Notable(id); (n != nil || err != nil) && !yield(n, err) {
-				return
-			}
-		}
-	}
 }
 
 // makeRoomFor counts a new record, and removes the oldest of its kind if there are too many. If later
