@@ -64,7 +64,7 @@ func (w Writer) hasLastWordOn(series *store.Notable, job, group string) bool {
 const partsApart = 3
 
 // mergeOldParts joins the two records that precede the newest parts of a series, if only an interruption has parted them.
-// It leaves those that name other jobs than the newest, because they may have the last word on these.
+// A later part must name the same jobs, or the later of the two might have the last word on one.
 func (w Writer) mergeOldParts(newest *store.Notable) error {
 	if !w.HasLastWord {
 		return nil
@@ -75,15 +75,18 @@ func (w Writer) mergeOldParts(newest *store.Notable) error {
 	}
 	var parts []*store.Notable
 	older, err := w.findIn(list, func(n *store.Notable) bool {
-		if isAlike(n, newest) && slices.Equal(n.Jobs, newest.Jobs) {
+		if isAlike(n, newest) {
 			parts = append(parts, n)
 		}
 		return len(parts) > partsApart
 	})
-	if older == nil || !continuesAt(older, parts[partsApart-1].At) {
+	if older == nil {
 		return err
 	}
-	newer := parts[partsApart-1]
+	newer, later := parts[partsApart-1], parts[partsApart-2]
+	if !continuesAt(older, newer.At) || newer.MoreJobs || !slices.Equal(older.Jobs, newer.Jobs) || !slices.Equal(newer.Jobs, later.Jobs) {
+		return nil
+	}
 	older.Count += newer.Count
 	older.LastAt = max(older.LastAt, newer.LastAt)
 	id := store.NotableIDOf(newer)

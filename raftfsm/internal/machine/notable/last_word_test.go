@@ -1,6 +1,8 @@
 package notable
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -60,5 +62,27 @@ func TestProgramThatKeepsPausingAndResuming(t *testing.T) {
 	}
 	if n := len(f.records()); n != 9 {
 		t.Errorf("%d records, want that of ada, and for each kind three new ones and that of the first series", n)
+	}
+}
+
+func TestOnlyPartsWithTheSameJobsAreMerged(t *testing.T) {
+	for want, parts := range map[int][]string{
+		3: {"a b", "a b", "a b", "a b", "a b"},
+		4: {"a", "a", "b", "c"}, // the second has the last word on a
+		5: {"a", "b", "b", "c", "d"},
+		6: slices.Repeat([]string{"a b c d e f"}, 6),
+	} {
+		f := newFixture(t)
+		f.HasLastWord = true
+		for _, jobs := range parts {
+			f.Now++
+			for job := range strings.FieldsSeq(jobs) {
+				f.must(f.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED}, job))
+			}
+			f.must(f.endUndoneSeries(store.NotableKind_NOTABLE_JOBS_RESUMED))
+		}
+		if got := len(f.records()); got != want {
+			t.Errorf("%q are in %d records, want %d", parts, got, want)
+		}
 	}
 }
