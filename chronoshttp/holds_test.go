@@ -68,6 +68,7 @@ func TestHoldsAddUpToTheBacklog(t *testing.T) {
 }
 
 func TestIdlePausesHideNoHold(t *testing.T) {
+	const holdsBudget = 5000 // records that the scheduler reads of each list of pauses
 	open(t, func(t *testing.T, r *rig) {
 		jobs := []chronos.Job{{ID: "mail", Handler: "fails", Parallel: 1}}
 		for i := range holdsBudget {

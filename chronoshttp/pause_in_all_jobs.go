@@ -122,7 +122,7 @@ func (c *call) pauseInAllJobsOf(group string) (*apijson.PausedGroup, error) {
 	if pause == nil {
 		return nil, err
 	}
-	if !c.canRead(AllJobs) { // as in the notable changes
+	if !c.canRead(AllJobs) { // they see both only where the pause holds work of their own jobs
 		pause.PausedBy, pause.PauseNote = "", ""
 	}
 	shown, err := c.showPausedGroup(*pause)

@@ -1,6 +1,6 @@
 // What a user can do. Each action asks first.
 
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { get, getCurrent, isColleague, may, post, query } from './api.js';
 import { executionHref, failures, h, leftOutStatuses, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
@@ -12,6 +12,7 @@ import { moveButton } from './move.js';
 import { pause, resume, skip } from './pause.js';
 import { failedStepsField, withRisks } from './risks.js';
 import { trigger } from './trigger.js';
+import { toast } from './toast.js';
 
 // rollback replaces only the version that the user has seen.
 export async function rollback(job, version) {

@@ -5,7 +5,7 @@ import { limits, noteAnswer, timed } from './contact.js';
 import { keepingLevel } from './level.js';
 import { foreignProblem, forMiddleware, noteToken } from './middleware.js';
 
-export class Problem extends Error {
+class Problem extends Error {
   constructor(body, status) {
     super(body.detail || body.title || `the server answered ${status}`);
     this.title = body.title;
@@ -99,6 +99,10 @@ export const getExact = (path) => call('GET', path, { revive: keepDigits });
 export const write = (method, path, body, headers, isLong) => keepingLevel((keep) => call(method, path, { body, changes: true, isLong, headers: { ...headers, ...keep, 'Chronos-By-Hand': 'true' } }));
 export const post = (path, body, headers, isLong) => write('POST', path, body, headers, isLong);
 
+// sideBySide runs a few copies of a function that makes requests. A browser has six connections, and the events and the
+// page need some.
+export const sideBySide = (worker) => Promise.all(Array.from({ length: 4 }, worker));
+
 export function query(params) {
   const q = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) {
@@ -129,4 +133,4 @@ export async function session() {
   return who;
 }
 export const may = (action) => allowed.has(action);
-export const isColleague = (name) => Boolean(name) && name !== actor;
+export const isColleague = (name) => Boolean(name) && name !== (actor || 'anonymous'); // the pause of a group always has a name

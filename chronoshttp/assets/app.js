@@ -6,7 +6,6 @@ import { get, session } from './api.js';
 import { isolated } from './bidi.js';
 import { longestWait, watchContact } from './contact.js';
 import { connect } from './live.js';
-import { toast } from './dialog.js';
 import { noteStale, noteUnanswered } from './stale.js';
 import { overviewPage } from './overview.js';
 import { kindPage } from './kind.js';
@@ -21,6 +20,7 @@ import { executionsPage } from './executions.js';
 import { timelinePage } from './timeline.js';
 import { clusterPage } from './cluster.js';
 import { changesPage } from './changes.js';
+import { toast } from './toast.js';
 
 const main = document.getElementById('main');
 const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, changes: changesPage, cluster: clusterPage };
@@ -92,7 +92,8 @@ async function refresh() {
     }
   }
   if (page !== current) return;
-  next = Date.now() + (mayPass ? retryAfter : Math.min(10_000, Math.max(1000, 10 * (Date.now() - began))));
+  const took = Date.now() - began;
+  next = Date.now() + Math.min(10_000, mayPass ? Math.max(retryAfter, took) : Math.max(1000, 10 * took));
   reading = null;
   markContact();
   if (again || mayPass) { again = false; soon(); }

@@ -2,9 +2,9 @@
 
 import { h, now, path, plural, setText, swap } from './dom.js';
 import { compute, getCurrent, post } from './api.js';
-import { toast } from './dialog.js';
 import { field, fullTime, latest, localText, noteField, placeErrors, timeOf, zone } from './fields.js';
 import { formDialog } from './form_dialog.js';
+import { toast } from './toast.js';
 
 const bufferSize = 1000;
 

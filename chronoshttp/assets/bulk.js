@@ -1,7 +1,7 @@
 // Redrives, dismisses, retries or cancels all executions that a filter selects: one question that names their number, then progress.
 
 import { count, h, leftOutStatuses, path, plural, setText, swap } from './dom.js';
-import { get, isColleague, most, post, query } from './api.js';
+import { get, isColleague, most, post, query, sideBySide } from './api.js';
 import { ask } from './dialog.js';
 import { noteField } from './fields.js';
 import { offerToResume } from './dismissed_pauses.js';
@@ -12,7 +12,6 @@ import { lastingToast } from './toast.js';
 
 const upTo = 10_000_000; // the most that the API counts
 const idsAtMost = 10_000; // that are canceled one by one
-const callsAtOnce = 4; // leaves the browser connections for the page
 
 const actions = {
   redrive: {
@@ -87,7 +86,7 @@ async function cancelEach(ids, changed) {
       }
     }
   }
-  await Promise.all(Array.from({ length: callsAtOnce }, work));
+  await sideBySide(work);
   if (!failure) return changed;
   failure.uncertain ||= changed.count > 0;
   throw failure;

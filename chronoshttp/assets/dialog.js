@@ -4,8 +4,6 @@ import { h, setText } from './dom.js';
 import { mayOpen, openModal } from './modal.js';
 import { problemText } from './toast.js';
 
-export { toast } from './toast.js';
-
 // ask shows a question and answers with the result of `act`, or null; openModal describes `check` and `act`, which get what
 // was entered. Each of the choices has a label, a text for the button, and a value, which `act` gets as `choice`. `confirm`
 // may be a function of what is entered. It then returns the button's text, and whether that button has nothing to do.

@@ -1,8 +1,9 @@
 // A dismissal leaves the pause that the failure has caused. The offer to end it stays until the user closes it.
 
 import { groupHref, h, path, plural } from './dom.js';
-import { may, most, post } from './api.js';
+import { may, most, post, sideBySide } from './api.js';
 import { ask } from './dialog.js';
+import { whyStillHeld } from './group_pause.js';
 import { showSkipped } from './skipped.js';
 import { lastingToast, toast } from './toast.js';
 
@@ -24,7 +25,7 @@ const link = ({ job, group }) => [h('a', { href: groupHref(group), class: 'group
 // resume leaves a group whose pause has got another cause since the offer.
 async function resume(selection, offered) {
   const failures = new Set(offered.map((g) => g.failed));
-  let resumed = 0;
+  let resumed = 0; const held = [];
   const done = await ask({
     title: `Resume ${plural(offered.length, 'group')} without the failed work?`, confirm: `Resume ${plural(offered.length, 'group')}`, danger: true,
     text: [h('ul', { class: 'per-job' }, offered.slice(0, named).map((g) => h('li', null, g.group, ` of ${g.job}`)), offered.length > named && h('li', null, `and ${offered.length - named} more`)),
@@ -33,15 +34,19 @@ async function resume(selection, offered) {
       const waiting = (await read(selection)).filter((g) => failures.has(g.failed));
       const worker = async () => {
         for (let g = waiting.pop(); g; g = waiting.pop()) {
-          showSkipped([await post(`/jobs/${path(g.job)}:resume-group`, { group: g.group })], g.group);
+          const job = await post(`/jobs/${path(g.job)}:resume-group`, { group: g.group });
+          showSkipped([job], g.group);
           resumed++;
+          const why = await whyStillHeld(job, g.group);
+          if (why) held.push(`${g.group} still waits, because ${why}`);
         }
       };
-      await Promise.all([1, 2, 3, 4].map(worker)); // a browser has six connections, and the events take one
+      await sideBySide(worker);
     },
   });
   const others = offered.length - resumed;
-  if (done) toast(`Ended the pause of ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}`, others ? 'warn' : 'good');
+  const rest = held.length ? `. ${held[0]}${held.length > 1 ? `; likewise ${held.length - 1} more` : ''}` : '';
+  if (done) toast(`Ended the pause of ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}${rest}`, others || rest ? 'warn' : 'good');
   return done;
 }
 

@@ -42,7 +42,7 @@ export const isFirstOfItsSort = (f, findings) => findings.find((other) => other.
 
 const atFirst = 5; // findings in a card
 
-export const toneOf = (f) => (f.on_list ? 'listed' : f.severity === 'warning' ? 'warn' : 'bad');
+const toneOf = (f) => (f.on_list ? 'listed' : f.severity === 'warning' ? 'warn' : 'bad');
 
 export const isAlarm = (f) => toneOf(f) === 'bad';
 

@@ -2,13 +2,14 @@
 
 import { h, jobLink, path, plural, swap } from './dom.js';
 import { most, post } from './api.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { phasesList } from './phases.js';
+import { toast } from './toast.js';
 
 // readAll waits for this node to catch up, so that it misses no job that has just got work.
 async function readAll(group) {
   const { items, first } = await most('/groups:jobs', { group, sync: true }, Infinity);
-  return { jobs: items, isPartial: Boolean(first.jobs_hidden), isPaused: Boolean(first.pause_in_all_jobs), canResume: first.can_resume };
+  return { jobs: items, isPartial: Boolean(first.jobs_hidden), pause: JSON.stringify(first.pause_in_all_jobs), canResume: first.can_resume };
 }
 
 // contents says what a group has in one job.
@@ -24,12 +25,12 @@ export const afterFailureText = 'What the program does about an earlier failure 
 const hiddenText = 'You may read only some jobs. The group goes on in any others that have it.';
 const pausedText = 'It stays paused in all jobs, so later work waits.';
 
-const confirmEnd = (group, { jobs, isPartial, isPaused, canResume }) => ask({
+const confirmEnd = (group, { jobs, isPartial, pause, canResume }) => ask({
   title: `End this group in ${plural(jobs.length, 'job')}?`, confirm: `End in ${plural(jobs.length, 'job')}`, dismiss: 'Close', danger: true, act: () => true,
   text: [h('span', null, 'This is for a customer who leaves. For the group ', h('code', { class: 'group' }, group), ', it ends:'),
     perJob(jobs.map((w) => [h('strong', null, w.job), contents(w), !w.can_end && h('strong', null, '. You may not end it in this job.')])),
     'It removes schedules with their payloads, cancels unfinished executions, dismisses failed and missed work, and ends pauses. The history stays.', afterFailureText,
-    isPaused && h('strong', null, canResume && !isPartial ? 'Its pause in all jobs ends last, so later work runs.' : pausedText), isPartial && h('strong', null, hiddenText)].filter(Boolean),
+    pause && h('strong', null, canResume && !isPartial ? 'Its pause in all jobs ends last, so later work runs.' : pausedText), isPartial && h('strong', null, hiddenText)].filter(Boolean),
 });
 
 // endEach goes on after an error, and returns the errors by job. A user who keeps the feature level is not asked again.
@@ -48,16 +49,17 @@ async function endEach(group, jobs, progress) {
   return errors;
 }
 
-// endPause ends the pause in all jobs, unless that may hold work which has not ended. It returns what the group has then.
-async function endPause(group) {
+// endPause ends the pause in all jobs that the user has seen, unless it may hold work which has not ended. It returns what the
+// group has then.
+async function endPause(group, seen) {
   const left = await readAll(group);
-  if (!left.isPaused || !left.canResume || left.isPartial || left.jobs.some((w) => w.schedule || w.unfinished > w.running)) return left;
+  if (!left.pause || left.pause !== seen.pause || !left.canResume || left.isPartial || left.jobs.some((w) => w.schedule || w.unfinished > w.running)) return left;
   await post('/groups:resume', { group }).catch(() => {}); // the report says if it stays
   return readAll(group);
 }
 
 // mayBeHalfDone reports whether the server may have begun before an error. EndGroup pauses the group first.
-const mayBeHalfDone = (error) => error.uncertain || !error.status || error.status >= 500;
+const mayBeHalfDone = (error) => error.uncertain || error.mayPass;
 const reason = (error) => [error.detail || error.message, mayBeHalfDone(error) && ' (The group may be left paused there. End it again.)'];
 
 // report returns the tone and the parts of the message. later is what the group has afterwards, or the error of that read.
@@ -66,7 +68,7 @@ function report({ jobs, isPartial }, answers, later) {
   const hasEnded = ([job, error]) => (mayBeHalfDone(error) || error.status === 404) && later.jobs?.every((w) => w.job !== job);
   const errors = new Map([...answers].filter((answer) => !hasEnded(answer)));
   const left = later.jobs?.filter((w) => !errors.has(w.job));
-  const isComplete = errors.size === 0 && left?.length === 0 && !later.isPaused;
+  const isComplete = errors.size === 0 && left?.length === 0 && !later.pause;
   const headline = errors.size ? `Ended the group in ${jobs.length - errors.size} of ${plural(jobs.length, 'job')}.` : `Ended the group in ${plural(jobs.length, 'job')}.`;
   return {
     tone: errors.size ? 'failed' : isComplete ? 'good' : 'warn',
@@ -75,7 +77,7 @@ function report({ jobs, isPartial }, answers, later) {
       left?.length > 0 && [h('p', null, 'This is left, or has come meanwhile:'), perJob(left.map((w) => [jobLink(w.job), contents(w)])),
         h('p', null, 'A canceled handler runs until it returns, and may still add work to another job. If anything stays below, end the group again.')],
       !left && h('p', null, `Chronos could not check what is left: ${later.detail || later.message}`),
-      later.isPaused && h('p', null, pausedText), isPartial && h('p', null, hiddenText)],
+      later.pause && h('p', null, pausedText), isPartial && h('p', null, hiddenText)],
   };
 }
 
@@ -90,7 +92,7 @@ export function endingBar(group, after) {
     if (!before.jobs.length) { say('', 'Nothing is left to end.'); return; }
     if (!await confirmEnd(group, before)) return;
     const errors = await endEach(group, before.jobs, (done) => say('progress', `Ending the group: ${done} of ${plural(before.jobs.length, 'job')}`));
-    const { tone, parts } = report(before, errors, await endPause(group).catch((error) => error));
+    const { tone, parts } = report(before, errors, await endPause(group, before).catch((error) => error));
     if (!node.isConnected) { toast(parts, tone); return; }
     await after(); // the page must not contradict the message
     say(tone, parts);

@@ -2,10 +2,11 @@
 
 import { groupHref, h, jobLink, swap, table, when } from './dom.js';
 import { get, may, most, post, query } from './api.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { Objection } from './modal.js';
 import { pager } from './pager.js';
 import { showSkipped } from './skipped.js';
+import { toast } from './toast.js';
 
 const named = (group) => h('code', { class: 'group' }, group);
 const why = ({ paused_by: by, pause_note: note }) => `${by ? ` by ${by}` : ''}${note ? `: ${note}` : ''}`;
@@ -20,6 +21,12 @@ async function pause(group) {
   if (done?.was_paused) toast(`The group was already paused in all jobs${why(done.pause ?? {})}. One resume ends it for all.`, 'warn');
   else if (done) toast('Paused the group in all jobs');
   return done;
+}
+
+// whyStillHeld takes the answer to the resume of a group in one job, and says which other pause holds the group, if any.
+export async function whyStillHeld(job, group) {
+  const found = await get(`/groups:jobs${query({ group, job: job.id })}`).catch(() => ({}));
+  return found.pause_in_all_jobs ? 'it is still paused in all jobs' : job.state.paused && `${job.id} itself is paused`;
 }
 
 // ownPauses lists the jobs that have paused the group by themselves.

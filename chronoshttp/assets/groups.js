@@ -4,10 +4,11 @@ import { showSkipped } from './skipped.js';
 import { chip, count, executionHref, executionsHref, groupHref, h, jobHref, jobLink, path, plural, span, swap, table, when } from './dom.js';
 import { get, isColleague, post, query } from './api.js';
 import { button, end, endsPauseText } from './actions.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { field } from './fields.js';
 import { formDialog } from './form_dialog.js';
 import { afterFailureText } from './group_end.js';
+import { whyStillHeld } from './group_pause.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
 import { newKey, ownKey, preview, withPayloads } from './item.js';
 import { Objection } from './modal.js';
@@ -19,6 +20,7 @@ import { withRisks } from './risks.js';
 import { schedulePreview } from './schedule_preview.js';
 import { statusText } from './status.js';
 import { reportTrigger, reportUnanswered } from './trigger.js';
+import { toast } from './toast.js';
 
 const note = { name: 'note', label: 'Reason (optional)' };
 
@@ -64,10 +66,8 @@ async function resume(job, { group, failed, failure, paused_at: pausedAt }) {
   });
   if (!done) return done;
   if (!now) { toast('The group was already resumed', 'warn'); return done; }
-  const inAll = (await get(`/groups:jobs${query({ group, job })}`).catch(() => ({}))).pause_in_all_jobs;
-  if (inAll) toast(`Ended the pause in ${job}, but the group is still paused in all jobs`, 'warn');
-  else if (done.state.paused) toast(`Ended the pause of the group, but ${job} itself is paused`, 'warn');
-  else toast('Resumed the group');
+  const why = await whyStillHeld(done, group);
+  toast(why ? `Ended the pause in ${job}, but the group waits, because ${why}` : 'Resumed the group', why ? 'warn' : 'good');
   showSkipped([done], group);
   return done;
 }

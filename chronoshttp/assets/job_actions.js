@@ -4,13 +4,13 @@ import { h, path, plural } from './dom.js';
 import { getCurrent, may, query, write } from './api.js';
 import { backfill, canBackfill } from './backfill.js';
 import { ownerLabel } from './definition.js';
-import { toast } from './dialog.js';
 import { field, Mistake } from './fields.js';
 import { formDialog } from './form_dialog.js';
 import { newKey } from './item.js';
 import { Objection } from './modal.js';
 import { phasesText, readPhases } from './phases.js';
 import { schedulesText } from './status.js';
+import { toast } from './toast.js';
 
 // declaredNotice warns that a program declares the job. effect is what its next Declare does to a change.
 export function declaredNotice(job, effect) {

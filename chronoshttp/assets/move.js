@@ -2,10 +2,10 @@
 
 import { absolute, h, now, path, relative, setText } from './dom.js';
 import { getCurrent, may, post } from './api.js';
-import { toast } from './dialog.js';
 import { field, fullTime, localText, shortcuts, timeOf, zone } from './fields.js';
 import { formDialog } from './form_dialog.js';
 import { Objection } from './modal.js';
+import { toast } from './toast.js';
 
 const canMove = (x) => x.origin === 'trigger' && !x.final && x.attempt === 0 && Boolean(x.at || x.group);
 

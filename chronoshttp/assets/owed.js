@@ -2,8 +2,9 @@
 
 import { count, h, plural } from './dom.js';
 import { get, post, query } from './api.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { countNeverRan } from './risks.js';
+import { toast } from './toast.js';
 
 const most = 1000; // of the records that are counted and run at once
 

@@ -2,10 +2,11 @@
 
 import { absolute, h, path } from './dom.js';
 import { getCurrent, post, query } from './api.js';
-import { ask, toast } from './dialog.js';
+import { ask } from './dialog.js';
 import { noteField } from './fields.js';
 import { Objection } from './modal.js';
 import { showSkipped } from './skipped.js';
+import { toast } from './toast.js';
 
 export const consequences = {
   pause: 'Its schedule stops, and its items and retries wait until you resume it. Running attempts finish.',

@@ -1,12 +1,13 @@
 // Triggering, pausing or resuming several jobs after one question.
 
 import { count, path, plural } from './dom.js';
-import { post } from './api.js';
-import { ask, toast } from './dialog.js';
+import { post, sideBySide } from './api.js';
+import { ask } from './dialog.js';
 import { noteField } from './fields.js';
 import { newKey } from './item.js';
 import { consequences, resumeSeen } from './pause.js';
 import { showSkipped } from './skipped.js';
+import { toast } from './toast.js';
 import { isRefused } from './trigger.js';
 
 // The send of an action returns the answer for one job, and its outcome: 'done', or a name in others.
@@ -54,6 +55,7 @@ export async function actOnAll(action, jobs) {
   const { verb, text, fields, send } = actions[action];
   const keys = new Map(jobs.map((job) => [job, newKey()])); const results = new Map(); const errors = new Map();
 
+  // A resume also goes to the jobs that were not paused, so that the report names one that a colleague has paused since.
   async function sendRest(v, { isClosed }) {
     const waiting = jobs.filter((job) => !results.has(job)); let isSilent = false;
     async function worker() {
@@ -69,7 +71,7 @@ export async function actOnAll(action, jobs) {
         }
       }
     }
-    await Promise.all([1, 2, 3, 4].map(worker)); // a browser has six connections, and the events take one
+    await sideBySide(worker);
     if (!errors.size) return results.size === jobs.length;
     const problems = [...errors].slice(0, 3).map(([job, error]) => `${job.id}: ${error.detail || error.message}`);
     throw Object.assign(new Error(problems.join('; ') + (errors.size > 3 ? `; and ${count(errors.size - 3)} more` : '')), {

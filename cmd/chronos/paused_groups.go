@@ -53,7 +53,7 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 			if err := checkGroupFlag(cmd, group, args); err != nil {
 				return err
 			}
-			path, none := "/groups:paused", "no group is paused in all jobs"
+			path, none := "/groups:paused", "no group is paused in all jobs, or you may not read all jobs"
 			if !allJobs {
 				path, none = jobPath(args[0], ":paused-groups"), args[0]+" has no paused group"
 			}

@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/chronos-go/chronos"
@@ -100,6 +101,24 @@ func TestPauseInAllJobsWithLimitedRights(t *testing.T) {
 	b.confirm()
 	b.has("#ending .good", "No job has anything left")
 	b.has("#pause-all", "Pause in all jobs")
+	b.quiet()
+}
+
+func TestEndLeavesAPauseInAllJobsThatItHasNotNamed(t *testing.T) {
+	b := newBrowser(t)
+	s := newLeaver(t, "mail")
+	b.open(serve(t, s.Scheduler, func(*http.Request, chronoshttp.Access) (string, error) { return "", nil }).URL+"/ops/chronos/", "groups/ann")
+	b.button("Pause group ann")
+	b.confirm()
+	b.has("#toasts .good", "Paused the group in mail") // a user without a name is not their own colleague
+
+	b.click("#end-all")
+	b.has("dialog", "End this group in 1 job?")
+	_, err := bridge.CallsOf(s.Scheduler).PauseInAllJobs(chronos.WithActor(t.Context(), "bob"), "ann", "fraud")
+	s.must(err)
+	b.confirm()
+	b.has("#ending .warn", "It stays paused in all jobs")
+	b.has("#paused-in-all", "by bob: fraud")
 	b.quiet()
 }
 
