@@ -63,7 +63,7 @@ func (v *varied) eraseGroupRates() {
 func TestEraseAnything(t *testing.T) {
 	t.Parallel()
 	first := testseed.Seed(t) * 1_000
-	const seedWithTrial = 2167
+	const seedWithTrial = 2129
 	seeds := []uint64{seedWithTrial}
 	for n := range uint64(*replayEntries / 50) {
 		seeds = append(seeds, first+n)
