@@ -167,7 +167,11 @@ func TestWhichCanceledRunsAreHalfDone(t *testing.T) {
 				if len(s.wantFindings(c.found)) > 0 {
 					s.wantRedriven(chronos.Query{Job: "job"}, 0)
 					s.Must(errOf(s.Redrive(s.Ctx, id)))
-					s.wantFindings(0)
+					if !strings.Contains(c.script, "pause") {
+						s.wantFindings(0)
+					} else if f := s.wantFindings(1)[0]; f.Code != "paused" { // the pause holds the redrive
+						s.T.Errorf("the finding is %+v", f)
+					}
 				}
 			})
 		})
