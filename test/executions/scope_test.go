@@ -39,6 +39,8 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
 		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/system/client repeats the other calls
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""},                    // the level is the highest; see TestScopeKeepsTheLevel
+		{"ByHand", bridge.Scope{ByHand: true}, ""},                          // it changes only the audit log
+		{"Among", bridge.Scope{Among: []string{"sparse:none"}}, "Executions CountExecutions"},
 	}
 	unrestricted := answersInScope(t, bridge.Scope{})
 	fields := map[string]bool{}
