@@ -169,8 +169,8 @@ func TestWhichCanceledRunsAreHalfDone(t *testing.T) {
 					s.Must(errOf(s.Redrive(s.Ctx, id)))
 					if !strings.Contains(c.script, "pause") {
 						s.wantFindings(0)
-					} else if f := s.wantFindings(1)[0]; f.Code != "paused" { // the pause holds the redrive
-						s.T.Errorf("the finding is %+v", f)
+					} else if found, err := s.Findings(s.Ctx); err != nil || len(found) != 1 || found[0].Code != "paused" { // the pause holds the redrive
+						s.T.Errorf("the findings are %+v: %v", found, err)
 					}
 				}
 			})
