@@ -74,6 +74,7 @@ func TestPauseInAllJobsNeedsAllJobs(t *testing.T) {
 		s.says(exitDone, resumeAnn, "has no pause in all jobs")
 
 		s.says(exitDone, "pause --all-jobs --group ann", "Check the name", `similar names: "c/ann"`)
+		s.says(exitDone, "end-group --all-jobs --group ann", "That pause ends last", "!nothing to end")
 		for _, name := range []string{"pause", "resume"} {
 			s.says(exitUsage, name+" --all-jobs", "needs --group")
 			s.says(exitUsage, name+" bill --all-jobs --group c/ann", "not both")
