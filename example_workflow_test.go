@@ -46,15 +46,23 @@ func ExampleTypedJob_AfterFailure() {
 
 // Undo a workflow that has failed or was canceled. The job "release" follows each end of "provision", and reads the
 // payload of that execution. It cannot read the results of its steps, so name the resources after the payload.
+// An execution that is canceled before its first attempt has nothing to undo, and "release" does not follow it.
 func ExampleFollow_undo() {
 	ctx := context.Background()
-	released := make(chan string)
+	created, released := make(chan string), make(chan string)
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		panic(err)
 	}
 	defer s.Close()
-	provision := chronos.Queue(s, "provision", func(ctx context.Context, _ string) error {
+	provision := chronos.Queue(s, "provision", func(ctx context.Context, server string) error {
+		_, err := chronos.Step(ctx, "create", func(context.Context) (string, error) {
+			created <- server
+			return server, nil
+		})
+		if err != nil {
+			return err
+		}
 		return chronos.Sleep(ctx, "boot", time.Hour)
 	})
 	job := chronos.Job{
@@ -76,14 +84,17 @@ func ExampleFollow_undo() {
 	})
 	go s.Run(ctx)
 	x, err := provision.Trigger(ctx, "web-1", chronos.TriggerRequest{})
-	if err == nil {
-		err = s.Cancel(ctx, x.ID)
-	}
 	if err != nil {
 		panic(err)
 	}
+	fmt.Println("create", <-created)
+	if err := s.Cancel(ctx, x.ID); err != nil {
+		panic(err)
+	}
 	fmt.Println("release", <-released)
-	// Output: release "web-1"
+	// Output:
+	// create web-1
+	// release "web-1"
 }
 
 // Wait for an approval, and send a reminder meanwhile. A wait times out only once, so the reminder is a delayed item.
