@@ -75,7 +75,8 @@ func (w Writer) mergeOldParts(newest *store.Notable) error {
 	}
 	var parts []*store.Notable
 	older, err := w.findIn(list, func(n *store.Notable) bool {
-		if isAlike(n, newest) {
+		// The newest part names only its first job so far.
+		if isAlike(n, newest) && slices.Equal(n.Jobs[:min(1, len(n.Jobs))], newest.Jobs) {
 			parts = append(parts, n)
 		}
 		return len(parts) > partsApart

@@ -66,23 +66,29 @@ func TestProgramThatKeepsPausingAndResuming(t *testing.T) {
 }
 
 func TestOnlyPartsWithTheSameJobsAreMerged(t *testing.T) {
-	for want, parts := range map[int][]string{
-		3: {"a b", "a b", "a b", "a b", "a b"},
-		4: {"a", "a", "b", "c"}, // the second has the last word on a
-		5: {"a", "b", "b", "c", "d"},
-		6: slices.Repeat([]string{"a b c d e f"}, 6),
+	for _, c := range []struct {
+		parts []string
+		want  int
+	}{
+		{slices.Repeat([]string{"a b"}, 5), 3},
+		{slices.Repeat([]string{"a", "b"}, 20), 6},
+		{[]string{"a", "a", "b", "c"}, 4},       // the second has the last word on a
+		{[]string{"a b", "a b", "a", "a"}, 4},   // and here on b
+		{[]string{"a b", "a c", "a c", "a"}, 4}, // the first is about b
+		{[]string{"a", "b", "b", "c", "d"}, 5},
+		{slices.Repeat([]string{"a b c d e f"}, 6), 6},
 	} {
 		f := newFixture(t)
 		f.HasLastWord = true
-		for _, jobs := range parts {
+		for _, jobs := range c.parts {
 			f.Now++
 			for job := range strings.FieldsSeq(jobs) {
 				f.must(f.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED}, job))
 			}
 			f.must(f.endUndoneSeries(store.NotableKind_NOTABLE_JOBS_RESUMED))
 		}
-		if got := len(f.records()); got != want {
-			t.Errorf("%q are in %d records, want %d", parts, got, want)
+		if got := len(f.records()); got != c.want {
+			t.Errorf("%q are in %d records, want %d", c.parts, got, c.want)
 		}
 	}
 }
