@@ -3,7 +3,7 @@
 import { groupHref, h, path, plural } from './dom.js';
 import { may, most, post, sideBySide } from './api.js';
 import { ask } from './dialog.js';
-import { whyStillHeld } from './group_pause.js';
+import { stillHeld } from './group_pause.js';
 import { showSkipped } from './skipped.js';
 import { lastingToast, toast } from './toast.js';
 
@@ -25,7 +25,8 @@ const link = ({ job, group }) => [h('a', { href: groupHref(group), class: 'group
 // resume leaves a group whose pause has got another cause since the offer.
 async function resume(selection, offered) {
   const failures = new Set(offered.map((g) => g.failed));
-  let resumed = 0; const held = [];
+  const held = [];
+  let resumed = 0;
   const done = await ask({
     title: `Resume ${plural(offered.length, 'group')} without the failed work?`, confirm: `Resume ${plural(offered.length, 'group')}`, danger: true,
     text: [h('ul', { class: 'per-job' }, offered.slice(0, named).map((g) => h('li', null, g.group, ` of ${g.job}`)), offered.length > named && h('li', null, `and ${offered.length - named} more`)),
@@ -37,16 +38,16 @@ async function resume(selection, offered) {
           const job = await post(`/jobs/${path(g.job)}:resume-group`, { group: g.group });
           showSkipped([job], g.group);
           resumed++;
-          const why = await whyStillHeld(job, g.group);
-          if (why) held.push(`${g.group} still waits, because ${why}`);
+          const rest = await stillHeld(job, g.group);
+          if (rest) held.push(`${g.group} ${rest}`);
         }
       };
       await sideBySide(worker);
     },
   });
   const others = offered.length - resumed;
-  const rest = held.length ? `. ${held[0]}${held.length > 1 ? `; likewise ${held.length - 1} more` : ''}` : '';
-  if (done) toast(`Ended the pause of ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}${rest}`, others || rest ? 'warn' : 'good');
+  const remark = held.length ? `. ${held[0]}${held.length > 1 ? `; likewise ${held.length - 1} more` : ''}` : '';
+  if (done) toast(`Ended the pause of ${plural(resumed, 'group')}${others ? `. For ${others}, somebody had ended or taken over the pause` : ''}${remark}`, others || remark ? 'warn' : 'good');
   return done;
 }
 

@@ -23,10 +23,13 @@ async function pause(group) {
   return done;
 }
 
-// whyStillHeld takes the answer to the resume of a group in one job, and says which other pause holds the group, if any.
-export async function whyStillHeld(job, group) {
-  const found = await get(`/groups:jobs${query({ group, job: job.id })}`).catch(() => ({}));
-  return found.pause_in_all_jobs ? 'it is still paused in all jobs' : job.state.paused && `${job.id} itself is paused`;
+// stillHeld takes a job in which the pause of a group has ended. If another pause may hold the group, it returns the end of a
+// sentence about the group.
+export async function stillHeld(job, group) {
+  const found = await get(`/groups:jobs${query({ group, job: job.id })}`).catch(() => null);
+  if (found?.pause_in_all_jobs) return 'waits, because it is still paused in all jobs';
+  if (job.state?.paused) return `waits, because ${job.id} itself is paused`;
+  return found ? '' : 'may still wait: Chronos could not check whether it is paused in all jobs';
 }
 
 // ownPauses lists the jobs that have paused the group by themselves.

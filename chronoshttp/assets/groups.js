@@ -8,7 +8,7 @@ import { ask } from './dialog.js';
 import { field } from './fields.js';
 import { formDialog } from './form_dialog.js';
 import { afterFailureText } from './group_end.js';
-import { whyStillHeld } from './group_pause.js';
+import { stillHeld } from './group_pause.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
 import { newKey, ownKey, preview, withPayloads } from './item.js';
 import { Objection } from './modal.js';
@@ -52,22 +52,23 @@ async function pause(job, group) {
 }
 
 async function resume(job, { group, failed, failure, paused_at: pausedAt }) {
-  let now; // the pause when the user confirms
+  let isPaused; // by this job itself, when the user confirms
   const advice = failure && (await withRisks(failure)).expired ? 'It has expired, so its job allows no further attempt.' : 'To keep the order, run it again instead.';
   const done = await ask({
     title: failed ? 'Resume this group without its failed work?' : 'Resume this group?', confirm: 'Resume group', danger: Boolean(failed),
     text: [h('span', null, named(job, group)), failed ? `What has failed stays failed, and later triggers run without it. ${advice}` : 'Its waiting executions start, in their order.'],
     async check() {
-      now = await currentPause(job, group);
-      if (!now || now.in_all_jobs || now.paused_at === pausedAt) return;
+      const now = await currentPause(job, group);
+      isPaused = now && !now.in_all_jobs;
+      if (!isPaused || now.paused_at === pausedAt) return;
       throw new Objection(`Nothing was resumed, because ${now.failed ? 'a failure' : now.paused_by || 'the program'} has paused the group anew${!now.failed && now.pause_note ? `: ${now.pause_note}` : ''}.`, 'Resume anyway');
     },
-    act: () => (now ? send(job, 'resume', { group }) : true),
+    act: () => (isPaused ? send(job, 'resume', { group }) : { id: job }),
   });
   if (!done) return done;
-  if (!now) { toast('The group was already resumed', 'warn'); return done; }
-  const why = await whyStillHeld(done, group);
-  toast(why ? `Ended the pause in ${job}, but the group waits, because ${why}` : 'Resumed the group', why ? 'warn' : 'good');
+  const held = await stillHeld(done, group);
+  if (!isPaused) { toast(held ? `Its pause in ${job} had already ended, but the group ${held}` : 'The group was already resumed', 'warn'); return done; }
+  toast(held ? `Ended the pause in ${job}, but the group ${held}` : 'Resumed the group', held ? 'warn' : 'good');
   showSkipped([done], group);
   return done;
 }

@@ -74,6 +74,29 @@ func TestPauseInAllJobsByTwoOperators(t *testing.T) {
 	b.quiet()
 }
 
+func TestResumeInOneJobClaimsOnlyWhatItKnows(t *testing.T) {
+	b := newBrowser(t)
+	s := newLeaver(t, "mail")
+	s.must(s.PauseGroup(t.Context(), "mail", "ann", ""))
+	_, err := bridge.CallsOf(s.Scheduler).PauseInAllJobs(t.Context(), "ann", "")
+	s.must(err)
+	b.open(s.base, "groups/ann")
+
+	b.button("Resume group ann")
+	b.has("dialog", "Resume this group?")
+	s.must(s.ResumeGroup(t.Context(), "mail", "ann"))
+	b.confirm()
+	b.has("#toasts .warn", "Its pause in mail had already ended, but the group waits")
+	b.lacks("main", "Resume group")
+
+	s.must(s.PauseGroup(t.Context(), "mail", "ann", ""))
+	b.interfere("groups:jobs?group=ann&job=", "Promise.reject(new TypeError())")
+	b.button("Resume group ann")
+	b.confirm()
+	b.has("#toasts .warn:last-child", "Ended the pause in mail, but the group may still wait")
+	b.quiet()
+}
+
 func TestPauseInAllJobsWithLimitedRights(t *testing.T) {
 	b := newBrowser(t)
 	s := newLeaver(t, "mail", "payroll")
