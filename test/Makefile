@@ -98,8 +98,8 @@ SCALE ?= 1
 .PHONY: memory small-container
 memory: # peak memory with real payloads: queues, failures, a restore and a join, with SCALE times the usual number of items
 	$(GO) test ./memory -tags campaign -count=1 -timeout 2h -v -skip TestSmallContainer -scale $(SCALE)
-small-container: # backlogs of small and of the largest payloads in 128 MiB; needs the right to make a control group
-	$(GO) test ./memory -tags campaign -count=1 -v -run TestSmallContainer
+small-container: # backlogs of small and of the largest payloads in 128 MiB, and waiting workflows in 256; needs the right to make a control group
+	$(GO) test ./memory -tags campaign -count=1 -timeout 1h -v -run TestSmallContainer
 
 # The manual's queue of mails, with a history of MAILS. CONTAINERS has sizes in MiB. The data is not in /tmp, which is
 # often in memory, where it would count for the container.

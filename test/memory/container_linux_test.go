@@ -53,11 +53,17 @@ func TestSmallContainerSearch(t *testing.T) {
 // inSmallContainer runs the test again in a process with 128 MiB, and there calls work.
 func inSmallContainer(t *testing.T, work func(*chronos.Scheduler)) {
 	t.Helper()
+	inContainer(t, 128, func(dir string) { work(open(t, chronos.Options{Dir: dir})) })
+}
+
+// inContainer runs the test again in a process with that much memory, and there calls work with a new directory.
+func inContainer(t *testing.T, mib int, work func(dir string)) {
+	t.Helper()
 	if dir := os.Getenv(argumentEnv); dir != "" {
-		fmt.Printf("peak %d MiB\n", peakDuring(func() { work(open(t, chronos.Options{Dir: dir})) }))
+		fmt.Printf("peak %d MiB\n", peakDuring(func() { work(dir) }))
 		return
 	}
-	group, err := memorygroup.New(t, 128)
+	group, err := memorygroup.New(t, mib)
 	check(t, err)
 	exactly := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	child := memorygroup.Command(t.Context(), group, os.Args[0], "-test.run", exactly, "-scale=1")

@@ -47,13 +47,22 @@ func TestChildrenOfOneParent(t *testing.T) {
 	}
 }
 
-// All orders wait at once, also through a restart, and then get their signals.
 func TestWaitingWorkflows(t *testing.T) {
+	withinMemory(t, workflowsLimit, t.TempDir, func(dir string) { waitAndSignal(t, dir) })
+}
+
+// It needs the right to make a control group.
+func TestSmallContainerWorkflows(t *testing.T) {
+	inContainer(t, workflowsLimit, func(dir string) { waitAndSignal(t, dir) })
+}
+
+// waitAndSignal lets all orders wait at once, also through a restart, and then sends their signals.
+func waitAndSignal(t *testing.T, dir string) {
 	const callers = 100
 	count := int64(scaled(100_000))
 	keyOf := func(n int64) string { return fmt.Sprint("order/", n) }
 	// run runs the orders until each has had one attempt.
-	run := func(dir string, send func(*chronos.TypedJob[int64], int64) error) {
+	run := func(send func(*chronos.TypedJob[int64], int64) error) {
 		s := open(t, chronos.Options{Dir: dir})
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -79,17 +88,15 @@ func TestWaitingWorkflows(t *testing.T) {
 		check(t, s.Run(ctx))
 		check(t, s.Close())
 	}
-	withinMemory(t, workflowsLimit, t.TempDir, func(dir string) {
-		run(dir, func(orders *chronos.TypedJob[int64], n int64) error {
-			_, err := orders.Trigger(t.Context(), n, chronos.TriggerRequest{Key: keyOf(n)})
-			return err
-		})
-		run(dir, func(orders *chronos.TypedJob[int64], n int64) error {
-			return orders.Signal(t.Context(), keyOf(n), "paid", fmt.Sprintf("%0100d", n))
-		})
-		succeeded, err := open(t, chronos.Options{Dir: dir}).CountExecutions(t.Context(), chronos.Query{Stage: chronos.StageSucceeded})
-		if err != nil || int64(succeeded) != count {
-			t.Errorf("%d orders have succeeded: %v", succeeded, err)
-		}
+	run(func(orders *chronos.TypedJob[int64], n int64) error {
+		_, err := orders.Trigger(t.Context(), n, chronos.TriggerRequest{Key: keyOf(n)})
+		return err
 	})
+	run(func(orders *chronos.TypedJob[int64], n int64) error {
+		return orders.Signal(t.Context(), keyOf(n), "paid", fmt.Sprintf("%0100d", n))
+	})
+	succeeded, err := open(t, chronos.Options{Dir: dir}).CountExecutions(t.Context(), chronos.Query{Stage: chronos.StageSucceeded})
+	if err != nil || int64(succeeded) != count {
+		t.Errorf("%d orders have succeeded: %v", succeeded, err)
+	}
 }
