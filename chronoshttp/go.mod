@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.27.0
 
-require github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
+require github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

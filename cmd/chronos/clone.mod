@@ -6,10 +6,10 @@ module github.com/chronos-go/chronos/cmd/chronos
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/jobfile/yaml v0.0.0-20270110082728-33c6b354fa51
+	github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/jobfile/yaml v0.0.0-20270110121352-1460b77d423f
 	github.com/mattn/go-runewidth v0.0.35
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0

@@ -3,11 +3,11 @@ module github.com/chronos-go/chronos/examples/kubernetes
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/prometheus v0.0.0-20270110082728-33c6b354fa51
+	github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/prometheus v0.0.0-20270110121352-1460b77d423f
 	github.com/prometheus/client_golang v1.25.0
 	k8s.io/api v0.38.0
 	k8s.io/apimachinery v0.38.0

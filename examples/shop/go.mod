@@ -3,10 +3,10 @@ module github.com/chronos-go/chronos/examples/shop
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/prometheus v0.0.0-20270110082728-33c6b354fa51
+	github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/prometheus v0.0.0-20270110121352-1460b77d423f
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/prometheus/client_golang v1.25.0
 	modernc.org/sqlite v1.64.0

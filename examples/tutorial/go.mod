@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/examples/tutorial
 go 1.27.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110082728-33c6b354fa51
+	github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110121352-1460b77d423f
 )
 
 require (

@@ -8,10 +8,10 @@ require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.162.8
 	github.com/chromedp/chromedp v0.25.0
-	github.com/chronos-go/chronos v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110082728-33c6b354fa51
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110082728-33c6b354fa51
+	github.com/chronos-go/chronos v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/backup/s3store v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20270110121352-1460b77d423f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20270110121352-1460b77d423f
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/gin-gonic/gin v1.13.0
 	github.com/go-chi/chi/v5 v5.5.0
