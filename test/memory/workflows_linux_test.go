@@ -47,9 +47,8 @@ func TestChildrenOfOneParent(t *testing.T) {
 	}
 }
 
-// With 1 GiB or more, the store spends memory on rare flushes, so the limit is higher than in a container.
 func TestWaitingWorkflows(t *testing.T) {
-	withinMemory(t, 400, t.TempDir, func(dir string) { waitAndSignal(t, dir) })
+	withinMemory(t, workflowsLimit, t.TempDir, func(dir string) { waitAndSignal(t, dir) })
 }
 
 // It needs the right to make a control group.
