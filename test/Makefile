@@ -359,7 +359,7 @@ quiet: # what a nearly idle service writes and computes, beside River on SQLite;
 # One run gives the figures of docs/performance.md that name no other command, so that they can be compared with each other.
 FIGURES = GO=$(GO) system/bench/with-servers -warm 2s -late 5s -one 5s -put 2s -empty 5s -trickle 15s
 
-figures: bench-rates bench-late everyday everyday-slow bench-outbox bench-signals bench-batches quiet memory backup-cost
+figures: bench-rates bench-late everyday everyday-slow bench-outbox bench-signals bench-batches quiet backup-cost
 	../.ci/host-cost
 	$(FIGURES) -count 3 -case '^(put-one|put-many)$$' -engine '^(chronos|river|asynq)$$'
 	GO=$(GO) system/bench/with-servers -slow-disk -put 2s -count 3 -case '^put-one$$' -engine '^(chronos|river)$$'
@@ -367,4 +367,5 @@ figures: bench-rates bench-late everyday everyday-slow bench-outbox bench-signal
 	$(FIGURES) -count 3 -case '^workflows$$'
 	$(FIGURES) -case '^day31$$' -customers 10000
 	$(FIGURES) -case '^(trickle|day31|schedules)$$'
-	$(FIGURES) -case '^mails$$' # last, because a missed goal for memory ends the run
+	$(FIGURES) -case '^mails$$' # these two come last, because a missed goal for memory ends the run
+	$(MAKE) memory
